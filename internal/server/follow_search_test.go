@@ -62,6 +62,7 @@ type cutoverSearch struct {
 	follows bool
 	// stalled is the member whose requests to the source are late, or nil.
 	stalled atomic.Pointer[machine]
+	dials   atomic.Int64 // of the members, to the source
 	writes  int
 	kind    string // of the source
 	// sourceStopped says that the last fault has stopped the source. onSuccess is called when a request has succeeded.
@@ -115,14 +116,13 @@ func newCutoverSearch(t *testing.T, seed uint64, kind string) *cutoverSearch {
 		}
 		m.network.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := dial(ctx, network, address)
-			switch {
-			case err != nil || address != followed:
-			case kind == "etcd":
-				conn = slowConn{conn, delay, time.Now()}
-			default:
-				conn = lateConn{conn, delay}
+			if err != nil || address != followed {
+				return conn, err
 			}
-			return conn, err
+			if s.dials.Add(1); kind == "etcd" {
+				return slowConn{conn, delay, time.Now()}, nil
+			}
+			return lateConn{conn, delay}, nil
 		}
 	}
 	s.serve(s.machines...)

@@ -227,6 +227,34 @@ func TestEvictionAfterLostLeader(t *testing.T) {
 	})
 }
 
+// okapi can evict nobody between two connections, so it keeps one. Its status still shows a client that comes later.
+func TestReplacedEnsembleIsObservedWithoutPause(t *testing.T) {
+	effort.Slow(t)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := zooKeeperSearch{newCutoverSearch(t, 1, "zookeeper")}
+		leader := s.awaitSettled()
+		if !s.ask(leader, "finish") {
+			t.Fatal("the cutover has failed")
+		}
+		time.Sleep(15 * time.Second)
+		before, dials := statusAt(t, leader.client).Member.Following.Problem, s.dials.Load()
+		there := s.source.connectZooKeeper()
+		for range 15 {
+			time.Sleep(time.Second)
+			there.call(jute.OpPing, nil)
+		}
+		if now := statusAt(t, leader.client).Member.Following.Problem; before != "" || !strings.Contains(now, "write to old data") {
+			t.Errorf("the problem is %q without a client, and %q with one", before, now)
+		}
+		if more := s.dials.Load() - dials; more > 0 {
+			t.Errorf("okapi has connected %d more times", more)
+		}
+		there.end()
+		s.stop()
+	})
+}
+
 func (s zooKeeperSearch) writeAtReplaced() {
 	there := s.source.connectZooKeeper()
 	s.create(there)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -29,7 +30,7 @@ var errOlderData = errors.New("the ZooKeeper runs with older data than it had, a
 
 var errRunsAgain = errors.New("the ZooKeeper that this cluster has replaced runs: clients that write there write to old data, so stop it")
 
-// checkReplaced reports a replaced ZooKeeper that runs, and observes it until the next check.
+// checkReplaced reports a replaced ZooKeeper that runs, and observes it.
 func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	wasRejected := f.isRejected
 	f.isRejected = f.o.Records.Rejection() != nil
@@ -38,8 +39,7 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 		return
 	}
 	server, since := f.findReplaced(ctx, now)
-	switch {
-	case server == "":
+	if server == "" {
 		if time.Since(f.closedAt) < electionMax && !f.checkedAt.After(time.Now()) {
 			f.checkedAt = time.Time{} // The other servers may elect a leader.
 		}
@@ -47,14 +47,43 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 		if !f.hasUnobservedLog(now) {
 			return
 		}
+	} else {
+		f.reportRunning(ctx, now, server)
+	}
+	if !f.mayObserve() || f.replacedSnapshots.Left() > 0 {
+		return
+	}
+	if !ReadsFiles(now.Servers) {
+		defer f.keepReporting(ctx, now, server)()
+	}
+	f.observeReplaced(ctx, now, since)
+}
+
+// mayObserve reports whether this member may observe the replaced ZooKeeper, and evict its clients.
+func (f *Follower) mayObserve() bool {
+	return f.hasReplaced() && f.o.Member.Leads() && f.o.Records.Rejection() == nil
+}
+
+// reportRunning sets the Status of a replaced ZooKeeper that runs.
+func (f *Follower) reportRunning(ctx context.Context, now *state.Following, server string) {
+	switch {
 	case !ReadsFiles(now.Servers) && f.checkUnused(ctx) == nil:
 		f.setStatus(func(s *Status) { *s = Status{Unstopped: true} })
-	default:
+	case ctx.Err() == nil:
 		f.report(fmt.Errorf("%w (%s)", errRunsAgain, server))
 	}
-	if f.hasReplaced() && f.o.Records.Rejection() == nil && f.replacedSnapshots.Left() <= 0 {
-		f.observeReplaced(ctx, now, since)
-	}
+}
+
+// keepReporting repeats reportRunning beside an observation. A silent server makes it slow, and evictions cannot wait.
+func (f *Follower) keepReporting(ctx context.Context, now *state.Following, server string) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var reporting sync.WaitGroup
+	reporting.Go(func() {
+		for wait.Sleep(ctx, follow.ReplacedInterval) {
+			f.reportRunning(ctx, now, server)
+		}
+	})
+	return func() { cancel(); reporting.Wait() }
 }
 
 // AwaitCheck waits a moment if this leader has yet to check the ZooKeeper that the cluster has replaced. Until then,
@@ -181,7 +210,8 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 	return "", 0
 }
 
-// awaitWrite returns a znode that a client has changed after f.observed. It gives up at the next check.
+// awaitWrite returns a znode that a client has changed after f.observed. It leaves the files of a single server at
+// the next check, and an ensemble only when it must.
 func (f *Follower) awaitWrite(ctx context.Context, servers []string, cutover *state.Following) (path string, err error) {
 	from := f.observed.zxid
 	_, source, err := f.connect(ctx, servers, from)
@@ -214,7 +244,7 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string, cutover *st
 			continue
 		case e.Zxid < from && !ReadsFiles(servers):
 			return "", errOlderData
-		case time.Since(f.checkedAt) >= follow.ReplacedInterval || !f.hasReplaced() || !f.o.Member.Leads():
+		case ReadsFiles(servers) && time.Since(f.checkedAt) >= follow.ReplacedInterval, !f.mayObserve():
 			return "", nil
 		default:
 			err = source.AnswerPing(e.Zxid, nil)
