@@ -48,7 +48,7 @@ func (s *Store) newClient() (*clientv3.Client, error) {
 		DialOptions: []grpc.DialOption{
 			grpc.WithConnectParams(reconnect), grpc.WithReadBufferSize(bufferBytes), grpc.WithWriteBufferSize(bufferBytes),
 			grpc.WithStaticStreamWindowSize(windowBytes), grpc.WithStaticConnWindowSize(windowBytes),
-			grpc.WithChainStreamInterceptor(failOnRefusedToken()),
+			grpc.WithChainStreamInterceptor(failOnRefusedWatch()),
 		},
 		// The retries of repeat take the place of the client's, which do not slow down.
 		MaxUnaryRetries: 2, Logger: zap.NewNop(),

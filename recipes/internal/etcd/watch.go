@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/status"
 
 	"github.com/okapi-kv/okapi/recipes/internal/store"
 )
@@ -34,14 +35,20 @@ func (s *Store) waiter(key string, after int64, options ...clientv3.OpOption) st
 }
 
 // follow passes the events after a revision to yield, until that returns false or the watch fails. If the token has
-// expired, it resumes with a new one. The caller must end ctx afterwards.
+// expired, it resumes with a new one. After another refusal, it resumes on a stream of its own, because that may have
+// been for another watch. The caller must end ctx afterwards.
 func (s *Store) follow(ctx context.Context, key string, after int64, yield func([]*clientv3.Event) bool, options ...clientv3.OpOption) error {
+	sharesStream := true
 	for pause := (store.Backoff{Max: s.config.TTL / 10}); ; {
 		l, err := s.contact.Await(ctx)
 		if err != nil {
 			return err
 		}
-		for response := range s.client.Watch(l.callContext(ctx), key, append(slices.Clip(options), clientv3.WithRev(after+1))...) {
+		call := l.callContext(ctx)
+		if !sharesStream {
+			call = withOwnStream(call)
+		}
+		for response := range s.client.Watch(call, key, append(slices.Clip(options), clientv3.WithRev(after+1))...) {
 			if err = response.Err(); err != nil || len(response.Events) == 0 {
 				continue // After an error, the channel is closed.
 			}
@@ -49,11 +56,15 @@ func (s *Store) follow(ctx context.Context, key string, after int64, yield func(
 				return nil
 			}
 		}
-		if !isTokenError(err) {
+		switch {
+		case isTokenError(err):
+			if l.end(); pause.Wait(ctx) != nil {
+				return ctx.Err()
+			}
+		case status.Code(err) == codeRefusedWatch && sharesStream:
+			sharesStream = false
+		default:
 			return cmp.Or(markPermission(err), errors.New("the watch has ended"))
-		}
-		if l.end(); pause.Wait(ctx) != nil {
-			return ctx.Err()
 		}
 	}
 }
