@@ -59,12 +59,13 @@ func (f *Follower) replaceRunning(ctx context.Context, a *follow.ActiveAttempt) 
 	var began time.Time
 	err = a.InTurn(
 		func() error { return f.checkUnused(ctx) },
-		func() error { return a.Note(ctx, func(state.View) { a.SourceRuns = true }) },
 		func() error { return a.Begin(ctx) },
 		func() error { began = time.Now(); return f.setPhase(ctx, a, command.TakingOver) },
 		func() error { return f.awaitHeld(ctx) },
 		func() error { return f.awaitQuiet(ctx) },
 		func() error { return f.awaitHeld(ctx) }, // Sessions may have begun meanwhile.
+		// An older member drops this field when it names its sessions, so it comes after that.
+		func() error { return a.Note(ctx, func(state.View) { a.SourceRuns = true }) },
 		func() error { return f.checkUnused(ctx) },
 		func() error { return follow.InTurn(f.checkVerified, func() error { return f.takeOver(ctx, a) }) }, // okapi may have reconnected.
 	)
