@@ -11,6 +11,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +22,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/support/wait"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
 	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 )
@@ -62,7 +64,9 @@ type cutoverSearch struct {
 	follows bool
 	// stalled is the member whose requests to the source are late, or nil.
 	stalled atomic.Pointer[machine]
-	dials   atomic.Int64 // of the members, to the source
+	// dropped is an address at which members get no answer to a dial. open counts their connections to a ZooKeeper.
+	dropped atomic.Value
+	open    atomic.Int64
 	writes  int
 	kind    string // of the source
 	// sourceStopped says that the last fault has stopped the source. onSuccess is called when a request has succeeded.
@@ -115,14 +119,20 @@ func newCutoverSearch(t *testing.T, seed uint64, kind string) *cutoverSearch {
 			return 2 * time.Millisecond
 		}
 		m.network.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if s.dropped.Load() == address {
+				wait.Sleep(ctx, 2*time.Second)
+				return nil, os.ErrDeadlineExceeded
+			}
 			conn, err := dial(ctx, network, address)
-			if err != nil || address != followed {
-				return conn, err
+			switch {
+			case err != nil || address != followed:
+			case kind == "etcd":
+				conn = slowConn{conn, delay, time.Now()}
+			default:
+				s.open.Add(1)
+				conn = lateConn{conn, delay, sync.OnceFunc(func() { s.open.Add(-1) })}
 			}
-			if s.dials.Add(1); kind == "etcd" {
-				return slowConn{conn, delay, time.Now()}, nil
-			}
-			return lateConn{conn, delay}, nil
+			return conn, err
 		}
 	}
 	s.serve(s.machines...)

@@ -74,7 +74,13 @@ func (m *machine) quorumAddress() string {
 // lateConn is slowConn for a ZooKeeper. It delays only reads: writers hold a mutex, which stops the simulated clock.
 type lateConn struct {
 	net.Conn
-	delay func() time.Duration
+	delay   func() time.Duration
+	onClose func()
+}
+
+func (c lateConn) Close() error {
+	c.onClose()
+	return c.Conn.Close()
 }
 
 func (c lateConn) Read(b []byte) (int, error) {
@@ -180,16 +186,21 @@ func (s zooKeeperSearch) returnIdleClient(losesLeader bool) {
 		s.t.Fatal("the cutover has failed without a fault")
 	}
 	_ = here.Close()
-	there, resumed := s.source.openZooKeeper(jute.ConnectRequest{SessionID: session.SessionID, Password: session.Password})
+	resume := jute.ConnectRequest{SessionID: session.SessionID, Password: session.Password}
+	there, resumed := s.source.openZooKeeper(resume)
 	if resumed.SessionID != session.SessionID {
 		s.t.Fatalf("the ZooKeeper does not have the session: %+v", resumed)
 	}
 	for left := time.Now(); there.call(jute.OpPing, nil) != nil; time.Sleep(100 * time.Millisecond) {
-		if time.Since(left) >= searchSession {
-			s.t.Fatal("a client keeps its session at the ZooKeeper, and okapi has expired it")
+		if time.Since(left) >= time.Minute {
+			s.t.Fatal("a client keeps its session at the ZooKeeper")
 		}
 	}
 	_ = there.Close()
+	if here, resumed = s.machines[leader.number%3].openZooKeeper(resume); resumed.SessionID != session.SessionID {
+		s.t.Fatalf("okapi has expired the session before it has evicted its client: %+v", resumed)
+	}
+	here.end()
 	s.links.heal()
 	s.awaitSettled()
 }
@@ -227,7 +238,7 @@ func TestEvictionAfterLostLeader(t *testing.T) {
 	})
 }
 
-// okapi can evict nobody between two connections, so it keeps one. Its status still shows a client that comes later.
+// okapi can evict nobody between two connections, so it counts the clients beside them.
 func TestReplacedEnsembleIsObservedWithoutPause(t *testing.T) {
 	effort.Slow(t)
 	t.Parallel()
@@ -238,7 +249,7 @@ func TestReplacedEnsembleIsObservedWithoutPause(t *testing.T) {
 			t.Fatal("the cutover has failed")
 		}
 		time.Sleep(15 * time.Second)
-		before, dials := statusAt(t, leader.client).Member.Following.Problem, s.dials.Load()
+		before := statusAt(t, leader.client).Member.Following.Problem
 		there := s.source.connectZooKeeper()
 		for range 15 {
 			time.Sleep(time.Second)
@@ -247,9 +258,52 @@ func TestReplacedEnsembleIsObservedWithoutPause(t *testing.T) {
 		if now := statusAt(t, leader.client).Member.Following.Problem; before != "" || !strings.Contains(now, "write to old data") {
 			t.Errorf("the problem is %q without a client, and %q with one", before, now)
 		}
-		if more := s.dials.Load() - dials; more > 0 {
-			t.Errorf("okapi has connected %d more times", more)
+		there.end()
+		s.dropped.Store(s.source.zooKeeper)
+		for began, seen := time.Now(), time.Now(); time.Since(began) < 30*time.Second; time.Sleep(100 * time.Millisecond) {
+			if s.open.Load() > 0 {
+				seen = time.Now()
+			} else if time.Since(seen) > time.Second {
+				t.Fatal("okapi does not observe the ZooKeeper while its client port is silent")
+			}
 		}
+		s.stop()
+	})
+}
+
+// A firewall drops new connections, so each eviction fails slowly. A client writes at the ZooKeeper meanwhile. okapi
+// must see that write before it evicts again.
+func TestFailingEvictionHidesNoWrite(t *testing.T) {
+	effort.Slow(t)
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := zooKeeperSearch{newCutoverSearch(t, 1, "zookeeper")}
+		leader := s.awaitSettled()
+		idle := leader.connectZooKeeper()
+		here, session := leader.openZooKeeper(jute.ConnectRequest{})
+		if !s.ask(leader, "finish") {
+			t.Fatal("the cutover has failed")
+		}
+		time.Sleep(2 * time.Second) // okapi observes it.
+		s.dropped.Store(s.source.quorumAddress())
+		_ = idle.Close()
+		there, _ := s.source.openZooKeeper(jute.ConnectRequest{SessionID: session.SessionID, Password: session.Password})
+		for second := range 90 { // The session lives at both sides.
+			time.Sleep(time.Second)
+			if here.call(jute.OpPing, nil) == nil || there.call(jute.OpPing, nil) == nil {
+				t.Fatalf("the session has ended after %d s", second)
+			}
+			switch second {
+			case 50:
+				s.create(there)
+			case 60:
+				s.dropped.Store("")
+			}
+		}
+		if now := statusAt(t, leader.client).Member.Following; !now.Rejected || !strings.Contains(leader.log.String(), "has not closed all sessions") {
+			t.Errorf("no eviction has failed, or the status lacks the write: %+v", now)
+		}
+		here.end()
 		there.end()
 		s.stop()
 	})

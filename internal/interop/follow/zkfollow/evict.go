@@ -26,6 +26,28 @@ import (
 // evictionBatch is how many sessions are closed in one step.
 const evictionBatch = 1000
 
+// evictor runs an eviction once a source has sent all its transactions. A leader's ping does not show that: it may
+// have waited behind a slow eviction, with a write behind it. The answer to a sync does.
+type evictor struct {
+	source    eventSource
+	evict     func()
+	isSyncing bool
+}
+
+// request asks for an eviction. Call synced when the leader has answered.
+func (e *evictor) request() {
+	if leader, isEnsemble := e.source.(*quorum.Observer); !isEnsemble {
+		e.evict()
+	} else if !e.isSyncing {
+		e.isSyncing = leader.Send(syncPacket()) == nil // Next returns the error.
+	}
+}
+
+func (e *evictor) synced() {
+	e.isSyncing = false
+	e.evict()
+}
+
 // evict closes the sessions at a replaced ZooKeeper, if a client may have gone back there. Call it when that has sent
 // all its transactions, without a write. After a failure, the next call goes on.
 func (f *Follower) evict(ctx context.Context, servers []string, cutover *state.Following) {

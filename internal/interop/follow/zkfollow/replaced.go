@@ -50,7 +50,7 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	} else {
 		f.reportRunning(ctx, now, server)
 	}
-	if !f.mayObserve() || f.replacedSnapshots.Left() > 0 {
+	if !f.mayObserve(now.Servers) || f.replacedSnapshots.Left() > 0 {
 		return
 	}
 	if !ReadsFiles(now.Servers) {
@@ -59,9 +59,9 @@ func (f *Follower) checkReplaced(ctx context.Context, now *state.Following) {
 	f.observeReplaced(ctx, now, since)
 }
 
-// mayObserve reports whether this member may observe the replaced ZooKeeper, and evict its clients.
-func (f *Follower) mayObserve() bool {
-	return f.hasReplaced() && f.o.Member.Leads() && f.o.Records.Rejection() == nil
+// mayObserve reports whether this member may observe these servers as the replaced ZooKeeper, and evict there.
+func (f *Follower) mayObserve(servers []string) bool {
+	return f.hasReplaced() && slices.Equal(servers, f.o.following().Servers) && f.o.Member.Leads() && f.o.Records.Rejection() == nil
 }
 
 // reportRunning sets the Status of a replaced ZooKeeper that runs.
@@ -74,7 +74,7 @@ func (f *Follower) reportRunning(ctx context.Context, now *state.Following, serv
 	}
 }
 
-// keepReporting repeats reportRunning beside an observation. A silent server makes it slow, and evictions cannot wait.
+// keepReporting repeats reportRunning beside an observation. A silent server makes it slow.
 func (f *Follower) keepReporting(ctx context.Context, now *state.Following, server string) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var reporting sync.WaitGroup
@@ -162,6 +162,10 @@ func (f *Follower) observeReplaced(ctx context.Context, now *state.Following, si
 		return
 	}
 	path, err := f.awaitWrite(ctx, now.Servers, &cutover)
+	for path == "" && err == nil && !ReadsFiles(now.Servers) && f.mayObserve(now.Servers) {
+		f.checkedAt = time.Now() // Only a new connection shows a restore. It comes at once, because evictions cannot wait.
+		path, err = f.awaitWrite(ctx, now.Servers, &cutover)
+	}
 	if path != "" && f.hasReplaced() {
 		f.o.Records.Reject(ctx, fmt.Errorf("clients have written to the ZooKeeper since the cutover, such as to %s. %s", path, follow.AdviceDiverged))
 	}
@@ -204,14 +208,18 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 			f.checkedAt = time.Now().Add(f.notLeaderPause)
 		}
 	}
-	if a, found := f.findStandalone(ctx); found {
-		return a.address, a.zxid
+	for _, a := range f.askAll(ctx, f.o.listed()) {
+		switch {
+		case a.isStandalone:
+			return a.address, a.zxid
+		case a.leads && time.Since(f.closedAt) >= electionMax: // It does not just stop, so okapi may lack its login.
+			return a.address, 0
+		}
 	}
 	return "", 0
 }
 
-// awaitWrite returns a znode that a client has changed after f.observed. It leaves the files of a single server at
-// the next check, and an ensemble only when it must.
+// awaitWrite returns a znode that a client has changed after f.observed. It gives up at the next check.
 func (f *Follower) awaitWrite(ctx context.Context, servers []string, cutover *state.Following) (path string, err error) {
 	from := f.observed.zxid
 	_, source, err := f.connect(ctx, servers, from)
@@ -220,6 +228,10 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string, cutover *st
 	}
 	defer source.Close()
 	defer context.AfterFunc(ctx, func() { _ = source.Close() })() // Next returns the error.
+	if !ReadsFiles(servers) && f.epoch.Load() >= cutover.FirstOwnEpoch() {
+		return "", errors.New("its leader has an epoch of okapi") // The next check rejects it.
+	}
+	evictor := evictor{source: source, evict: func() { f.evict(ctx, servers, cutover) }}
 	for {
 		e, err := source.Next()
 		switch {
@@ -238,17 +250,20 @@ func (f *Follower) awaitWrite(ctx context.Context, servers []string, cutover *st
 			f.observed.sessions = max(f.observed.sessions-1, 0)
 			path, err = writeInTransaction(e.Data)
 		case e.Type == quorum.TypeUpToDate:
-			f.evict(ctx, servers, cutover)
+			evictor.request()
+			continue
+		case e.Type == quorum.TypeSync:
+			evictor.synced()
 			continue
 		case e.Type != quorum.TypePing:
 			continue
 		case e.Zxid < from && !ReadsFiles(servers):
 			return "", errOlderData
-		case ReadsFiles(servers) && time.Since(f.checkedAt) >= follow.ReplacedInterval, !f.mayObserve():
+		case time.Since(f.checkedAt) >= follow.ReplacedInterval || !f.mayObserve(servers):
 			return "", nil
 		default:
 			err = source.AnswerPing(e.Zxid, nil)
-			f.evict(ctx, servers, cutover)
+			evictor.request()
 		}
 		if path != "" || err != nil {
 			return path, err
