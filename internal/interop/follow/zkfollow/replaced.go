@@ -208,11 +208,18 @@ func (f *Follower) findReplaced(ctx context.Context, now *state.Following) (serv
 			f.checkedAt = time.Now().Add(f.notLeaderPause)
 		}
 	}
-	for _, a := range f.askAll(ctx, f.o.listed()) {
+	return f.findUnobservable(ctx)
+}
+
+// findUnobservable is findReplaced for a server that runs standalone, or a leader that does not let okapi in.
+func (f *Follower) findUnobservable(ctx context.Context) (server string, since int64) {
+	listed := f.o.listed()
+	for i, a := range f.askAll(ctx, listed) {
 		switch {
 		case a.isStandalone:
 			return a.address, a.zxid
-		case a.leads && time.Since(f.closedAt) >= electionMax: // It does not just stop, so okapi may lack its login.
+		case !a.leads, time.Since(f.closedAt) < electionMax: // A leader that stops still answers for a moment.
+		case f.probe(ctx, listed[i].quorum) == nil: // Otherwise another ZooKeeper has that client port.
 			return a.address, 0
 		}
 	}

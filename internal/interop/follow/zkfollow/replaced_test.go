@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -39,6 +40,35 @@ func TestReplacedIsCheckedLessOftenWhileItCloses(t *testing.T) {
 	}
 	if pause := check(); pause < notLeaderPauseMax/2 || pause > notLeaderPauseMax {
 		t.Errorf("many closed connections delay it by %v", pause)
+	}
+}
+
+// A leader answers at the client port. It is the replaced one only if its quorum port is open too.
+func TestLeaderAtClientPortMayBeUnrelated(t *testing.T) {
+	for isOpen, want := range map[bool]string{true: "127.0.0.1:2181", false: ""} {
+		dial := func(_ context.Context, address string) (net.Conn, error) {
+			conn, server := net.Pipe()
+			switch {
+			case address == "127.0.0.1:2181":
+				go func() {
+					_, _ = server.Read(make([]byte, len("srvr\n")))
+					_, _ = io.WriteString(server, "Zookeeper version: 3.9\nZxid: 0x100000000\nMode: leader\n")
+					_ = server.Close()
+				}()
+				return conn, nil
+			case isOpen:
+				return closingConn{conn}, nil
+			}
+			return nil, syscall.ECONNREFUSED
+		}
+		member := followtest.NewMember()
+		f := New(Options{Member: member, Dial: dial, Records: follow.NewRecords(member, command.SourceZooKeeper, 1, follow.Flags{})})
+		if err := f.o.Records.Set(t.Context(), func(r *follow.Record) { r.Ensemble = "server.1=127.0.0.1:2888:3888:participant" }); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := f.findReplaced(t.Context(), &state.Following{Servers: []string{"127.0.0.1:2888"}}); got != want {
+			t.Errorf("the quorum port is open: %t, and okapi finds %q, want %q", isOpen, got, want)
+		}
 	}
 }
 
