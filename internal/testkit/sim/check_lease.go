@@ -13,6 +13,8 @@ import (
 type leaseCheck struct {
 	world    *World
 	sessions map[int64]*sessionCheck
+	// commit is the commit index of the leader at its last tick.
+	commit uint64
 }
 
 func newLeaseCheck(w *World) leaseCheck {

@@ -34,20 +34,26 @@ func (m *leaseCheck) newLeader() {
 
 // ticked counts a tick of the leader against all living sessions and leases. A leader cannot end any while it lacks a
 // majority, transfers its leadership, or has a slow applier. What is late then gets the extra time again, from when the
-// leader can.
+// leader can. Lost frames can hold up a commit for any time, so such a tick makes nothing later.
 func (m *leaseCheck) ticked(n *node) {
 	if !n.up || !n.member.Status().Leads || n.member.Status().Term != m.world.check.leaders.newest {
 		return
 	}
 	able := m.world.hasMajority(n) && n.member.Status().Transferee == 0 && max(n.replaysUntil, n.behindUntil) <= m.world.now
+	commit := n.member.Status().Commit
+	isHeldUp := m.world.cfg.Loss > 0 && commit == m.commit && n.member.Status().Last > commit
+	m.commit = commit
 	for _, id := range slices.Sorted(maps.Keys(m.sessions)) {
 		s := m.sessions[id]
 		if !s.exists || s.endedAt != 0 {
 			continue
 		}
 		due := (s.timeoutMS+tickMS-1)/tickMS + 1
-		if s.waited++; !able {
-			s.waited = min(s.waited, due)
+		switch {
+		case !able:
+			s.waited = min(s.waited+1, due)
+		case s.waited < due || !isHeldUp:
+			s.waited++
 		}
 		if s.waited > due+lateTicks+lateTrips*m.world.cfg.DelayHi/(tickMS*millisecond) {
 			m.world.fail("session or lease %x with TTL %d ms lives %d ticks of the leader after its client was last heard of", id, s.timeoutMS, s.waited)
