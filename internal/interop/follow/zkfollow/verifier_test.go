@@ -169,6 +169,7 @@ func TestStoppedZooKeeperNeedsProof(t *testing.T) {
 		l := s.reconnect(copyEnd)
 		l.join(copyEnd)
 		second := s.accept(0)
+		synctest.Wait()
 		s.conns <- nil // no more connections
 		_, _ = l.Close(), second.Close()
 		synctest.Wait()
