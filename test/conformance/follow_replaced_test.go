@@ -325,12 +325,15 @@ func TestWayBackAfterAnUnseenDeletion(t *testing.T) {
 	}
 	succeed(t, conn.Delete("/a", -1))
 	s.Start()
-	waittest.Eventually(t, "an observation", func() string {
-		if s.Members[0].Logged("has observed the replaced") == "" {
-			return "none is logged"
-		}
-		return ""
-	})
+	counter := func(name string) (n int) {
+		text, _ := s.server.FourLetters("mntr") // A failure counts as 0.
+		_, after, _ := strings.Cut(text, "\n"+name+"\t")
+		_, _ = fmt.Sscan(after, &n)
+		return n
+	}
+	waittest.Until(t, "okapi gets a snapshot", func() bool { return counter("zk_snap_count") > 0 })
+	diffs := counter("zk_diff_count")
+	waittest.Until(t, "okapi connects again, and has that snapshot", func() bool { return counter("zk_diff_count") > diffs })
 	s.stopServer()
 	s.observe(serverLines(t, s.old), "")
 	s.await("wants to follow and cannot", "follow status")
