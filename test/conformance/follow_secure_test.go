@@ -105,14 +105,16 @@ func TestFollowWithoutHostnameVerification(t *testing.T) {
 	startTrial(t, 1, trusting(ca, skip, "--follow-zookeeper", server.Peer)...).awaitSuccess("put /forwarded 1")
 }
 
-// After the cutover, okapi restarts without the flags for the quorum port. It cannot observe the ZooKeeper then.
+// After the cutover, okapi restarts without the login for the quorum port. It cannot observe the ZooKeeper then.
 func TestFollowReportsReplacedWithoutLogin(t *testing.T) {
 	t.Parallel()
 	ensemble, flags := startSecureEnsemble(t, 1)
 	server := ensemble.Members[0]
 	o := startTrial(t, 1, append(flags, "--follow-zookeeper", server.Peer)...)
 	o.awaitSuccess("follow finish")
-	o.restartWith()
+	o.Terminate()
 	succeed(t, errorOf(createAt(connectZK(t, server.ZooKeeper), "/unseen")))
-	o.await("write to old data", "status")
+	harness.Set(o.Members[0], "--follow-zookeeper-jaas-file", "")
+	o.Start()
+	o.await("write to old data", "status") // With the login, status would name the write instead.
 }
