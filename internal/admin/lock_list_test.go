@@ -36,6 +36,12 @@ func (s *store) KeepAlive(_ context.Context, _ command.Caller, ids []int64) ([]b
 	return kept, nil
 }
 
+// TryGrant implements Leases.
+func (s *store) TryGrant(ctx context.Context, caller command.Caller, grant *command.LeaseGrant, done func(state.Result, error)) error {
+	done(s.Propose(ctx, caller, grant))
+	return nil
+}
+
 // Subscribe implements Leases.
 func (s *store) Subscribe(func(state.Publication)) (cancel func()) { return func() {} }
 

@@ -43,8 +43,6 @@ type registration struct {
 	location
 	// keysFull says that the NOSPACE alarm is on, and that edits can write the entry all the same.
 	keysFull bool
-	// spare is a lease that this request has granted, and that has no entry; 0 for none.
-	spare int64
 	// hasWaited says that awaitNotice has run.
 	hasWaited bool
 	// retired is the record that this request has marked as down, or nil.
@@ -83,7 +81,6 @@ func (g *registration) run(ctx context.Context, operation string, attempt func(c
 		g.isAbandoned = call.Err() != nil && time.Since(began) > abandonGrace
 		err = attempt(ctx)
 	}
-	g.revoke(ctx, g.spare)
 	if err == nil {
 		return nil
 	}

@@ -45,6 +45,11 @@ func (r *registry) Propose(ctx context.Context, caller command.Caller, c command
 	return r.store.Propose(ctx, caller, c)
 }
 
+func (r *registry) TryGrant(ctx context.Context, caller command.Caller, grant *command.LeaseGrant, done func(state.Result, error)) error {
+	done(r.Propose(ctx, caller, grant))
+	return nil
+}
+
 // want sends a request with the body after the path. The answer must have a status and contain a text.
 func (r *registry) want(t *testing.T, request string, status int, text string) {
 	t.Helper()

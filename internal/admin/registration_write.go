@@ -79,28 +79,21 @@ func (g *registration) create(ctx context.Context, old *state.Item, value []byte
 	if g.keysFull {
 		return 0, g.createTTLNode(ctx, old, value)
 	}
-	if g.spare == 0 {
-		id := g.leasePrefix()<<leaseRandomBits | rand.Int64N(1<<leaseRandomBits) | 1
-		if _, err := g.propose(ctx, &command.LeaseGrant{ID: id, TTL: g.ttl}); err != nil {
-			if old.TTLMS > 0 && command.OutcomeOf(err) == command.TooMany { // Only a write renews it.
-				return 0, g.createTTLNode(ctx, old, value)
-			}
-			return 0, err
-		}
-		g.spare = id
-	}
+	grant := &command.LeaseGrant{ID: g.leasePrefix()<<leaseRandomBits | rand.Int64N(1<<leaseRandomBits) | 1, TTL: g.ttl}
 	var ops []command.Command
 	if old.Node {
 		ops = append(ops, &command.DeleteRange{Key: g.key})
 	}
-	lease = g.spare
-	err = g.commit(ctx, g.location, old, append(ops, &command.Put{Key: g.key, Value: value, Lease: lease})...)
-	if _, refused := errors.AsType[problemError](err); !refused && !errors.Is(err, errEntryChanged) {
-		if err == nil || command.OutcomeOf(err).MayHaveTakenEffect() {
-			g.spare = 0
-		}
+	txn := g.ifUnchanged(old, append(ops, &command.Put{Key: g.key, Value: value, Lease: grant.ID})...)
+	err = g.propose(func() (state.Result, error) { return g.proposeLeased(ctx, g.Caller, grant, txn) })
+	if old.TTLMS > 0 && command.OutcomeOf(err) == command.TooMany { // Only a write renews it.
+		return 0, g.createTTLNode(ctx, old, value)
 	}
-	return lease, err
+	_, isRefused := errors.AsType[problemError](err)
+	if isRefused || errors.Is(err, errEntryChanged) || err != nil && !command.OutcomeOf(err).MayHaveTakenEffect() {
+		g.revoke(ctx, grant.ID)
+	}
+	return grant.ID, err
 }
 
 func (g *registration) createTTLNode(ctx context.Context, old *state.Item, value []byte) error {
@@ -113,17 +106,18 @@ func (g *registration) createTTLNode(ctx context.Context, old *state.Item, value
 
 // commit carries out operations on an item, if it is still as it was read.
 func (g *registration) commit(ctx context.Context, at location, read *state.Item, ops ...command.Command) error {
+	return g.propose(func() (state.Result, error) { return g.data.Propose(ctx, g.Caller, at.ifUnchanged(read, ops...)) })
+}
+
+// ifUnchanged returns a txn whose operations need the item to be as it was read.
+func (at location) ifUnchanged(read *state.Item, ops ...command.Command) *command.Txn {
 	unchanged := []command.Compare{{Key: at.key, Target: command.CompareVersion}}
 	if read.Name != "" { // Revisions would not do: znodes have none while the cluster follows an etcd.
 		unchanged = []command.Compare{
 			{Key: at.key, Target: command.CompareValue, Value: read.Data}, {Key: at.key, Target: command.CompareLease, Number: read.Owner},
 		}
 	}
-	result, err := g.propose(ctx, &command.Txn{Compares: unchanged, Success: ops})
-	if done, is := result.Body.(*state.TxnResult); err == nil && is && !done.Succeeded {
-		return errEntryChanged
-	}
-	return err
+	return &command.Txn{Compares: unchanged, Success: ops}
 }
 
 // commitEdit is commit for edits of one znode.
@@ -132,34 +126,37 @@ func (g *registration) commitEdit(ctx context.Context, read *state.Item, items .
 	if read.Name != "" {
 		items[0].If, items[0].Changed, items[0].Aversion = command.IfUnchanged, read.Stat.Mzxid, read.Stat.Aversion
 	}
-	_, err := g.propose(ctx, &command.Edit{Parents: command.NodeImplicit, Items: items})
-	return err
+	edit := &command.Edit{Parents: command.NodeImplicit, Items: items}
+	return g.propose(func() (state.Result, error) { return g.data.Propose(ctx, g.Caller, edit) })
 }
 
-// propose proposes a command. A refusal is a problemError.
-func (g *registration) propose(ctx context.Context, c command.Command) (state.Result, error) {
+// propose sends a write, unless the attempt is abandoned. A refusal is a problemError.
+func (g *registration) propose(send func() (state.Result, error)) error {
 	if g.isAbandoned {
-		return state.Result{}, g.problem(command.TimedOut)
+		return g.problem(command.TimedOut)
 	}
-	result, err := g.data.Propose(ctx, g.Caller, c)
+	result, err := send()
+	if done, is := result.Body.(*state.TxnResult); is && !done.Succeeded {
+		return errEntryChanged
+	}
 	if err != nil || result.Code == state.OK {
-		return result, err
+		return err
 	}
 	if result.Code == state.NoSpace && !g.keysFull && g.needsEdits() { // The alarm is newer than the request.
 		g.keysFull = true
-		return result, errEntryChanged
+		return errEntryChanged
 	}
 	p := Problem{Code: strings.ReplaceAll(result.Code.String(), " ", "-"), Name: &g.name}
 	p.Error = strings.TrimSpace(fmt.Sprintf("%v cannot be changed: %v %s", g.name, result.Code, result.Detail))
 	switch result.Code {
 	case state.Changed:
-		return result, errEntryChanged
+		return errEntryChanged
 	case state.PermissionDenied, state.NoAuth:
-		return result, g.problem(command.Denied)
+		return g.problem(command.Denied)
 	case state.FollowsZooKeeper:
 		p.Error = fmt.Sprintf("%v cannot be changed here while okapi follows a ZooKeeper: use a ZooKeeper client, or try again after okapi follow finish", g.name)
 	case state.NoSpace, state.QuotaExceeded:
-		return result, problemError{http.StatusInsufficientStorage, p}
+		return problemError{http.StatusInsufficientStorage, p}
 	}
-	return result, problemError{http.StatusConflict, p}
+	return problemError{http.StatusConflict, p}
 }

@@ -115,6 +115,17 @@ func (r Registry) Propose(ctx context.Context, caller command.Caller, c command.
 	return result, nil
 }
 
+// ProposeLeased is Propose for a command that needs a new lease. After a refusal, the lease may exist without an item.
+func (r Registry) ProposeLeased(ctx context.Context, caller command.Caller, grant *command.LeaseGrant, c command.Command) (state.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	result, err := r.h.proposeLeased(ctx, caller, grant, c)
+	if err != nil {
+		return result, *editWithoutResult(err)
+	}
+	return result, nil
+}
+
 // Edit changes a znode, and creates its parents.
 func (r Registry) Edit(ctx context.Context, caller command.Caller, item command.EditItem) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -29,6 +29,9 @@ type Leases interface {
 	// counted from the call. The result is false for one that does not exist. The error is command.Denied if the caller
 	// may not renew one of them.
 	KeepAlive(ctx context.Context, caller command.Caller, ids []int64) ([]bool, error)
+	// TryGrant submits a grant without waiting. Unless it returns an error, done gets the outcome once, and must not
+	// block. With command.Overloaded, the grant needs Data.Propose.
+	TryGrant(ctx context.Context, caller command.Caller, grant *command.LeaseGrant, done func(state.Result, error)) error
 	// Subscribe calls fn for each command that is applied, and at the end of each entry, until cancel is called. fn
 	// must not block.
 	Subscribe(fn func(state.Publication)) (cancel func())

@@ -121,7 +121,7 @@ func (r *Replica) Propose(ctx context.Context, caller command.Caller, cmd comman
 		}
 	}
 	done := make(chan outcome, 1)
-	if err := r.submitPaid(caller, cmd, contextCall(ctx.Err), size, func(res state.Result, err error) { done <- outcome{res, err} }); err != nil {
+	if err := r.submitPaid(caller, cmd, ContextCall(ctx.Err), size, func(res state.Result, err error) { done <- outcome{res, err} }); err != nil {
 		return state.Result{}, err
 	}
 	select {
@@ -136,8 +136,8 @@ func (r *Replica) Propose(ctx context.Context, caller command.Caller, cmd comman
 	}
 }
 
-// contextCall is the Err method of a call's context.
-type contextCall func() error
+// ContextCall is the Err method of a call's context.
+type ContextCall func() error
 
 // Done implements command.Call.
-func (err contextCall) Done() bool { return err() != nil }
+func (err ContextCall) Done() bool { return err() != nil }

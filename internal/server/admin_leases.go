@@ -1,14 +1,24 @@
 package server
 
 import (
+	"context"
+
 	"github.com/okapi-kv/okapi/internal/admin"
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/replica"
 )
 
 // clientLeases has what the member knows about sessions and leases besides the state. It implements admin.Leases.
 type clientLeases struct {
 	leases
-	m *member
+	m       *member
+	cluster clusterAdmin
+}
+
+// TryGrant implements admin.Leases.
+func (c clientLeases) TryGrant(ctx context.Context, caller command.Caller, grant *command.LeaseGrant, done func(state.Result, error)) error {
+	return c.cluster.TrySubmit(caller, grant, replica.ContextCall(ctx.Err), done)
 }
 
 // Subscribe implements admin.Leases.

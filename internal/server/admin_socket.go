@@ -45,7 +45,7 @@ func (m *member) adminOptions() admin.Options {
 	return admin.Options{
 		HistoryID: m.historyID(),
 		Cluster:   r, Data: timedData{r, m.Clock, &m.apiWrites}, Past: m.replica.Past, Excerpts: m.replica.Excerpt, Implied: m.impliedIdentities,
-		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex}, m}, MinLeaseTTL: minLeaseTTL(m.Config),
+		Leases: clientLeases{leases{m.replica.Leases, m.replica.Store(), m.etcdForwarder, m.replica.ReadIndex}, m, r}, MinLeaseTTL: minLeaseTTL(m.Config),
 		Status: m.describeMember, Traffic: &m.metrics.Traffic, Rates: m.timeline.OwnRates, Audit: m.noteAudit,
 		Catalog: m.catalog, SinceConfirmed: m.sinceConfirmed, ElectionTimeout: time.Duration(m.Config.ElectionTimeoutMS) * time.Millisecond,
 		Follower: followerAdmin{m}, Draining: m.draining, RequestBytesMax: m.Config.MaxRequestBytes,

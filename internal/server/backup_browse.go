@@ -93,5 +93,10 @@ func (openedBackup) KeepAlive(context.Context, command.Caller, []int64) ([]bool,
 	return nil, errBackup
 }
 
+// TryGrant implements admin.Leases.
+func (openedBackup) TryGrant(context.Context, command.Caller, *command.LeaseGrant, func(state.Result, error)) error {
+	return errBackup
+}
+
 // Subscribe implements admin.Leases. There are no new changes.
 func (openedBackup) Subscribe(func(state.Publication)) (cancel func()) { return func() {} }

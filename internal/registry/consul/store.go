@@ -39,7 +39,10 @@ func (s *Server) propose(ctx context.Context, caller command.Caller, c command.C
 	if err := s.requireWritable(caller); err != nil {
 		return 0, false, err
 	}
-	result, err := s.Registry.Propose(ctx, caller, c)
+	return outcomeOf(s.Registry.Propose(ctx, caller, c))
+}
+
+func outcomeOf(result state.Result, err error) (revision int64, isDone bool, _ error) {
 	err = cmp.Or(err, errorOf(result.Code))
 	txn, isTxn := result.Body.(*state.TxnResult)
 	return result.Revision, err == nil && (!isTxn || txn.Succeeded), err
@@ -64,19 +67,21 @@ func errorOf(code state.Code) error {
 func (s *Server) create(ctx context.Context, caller command.Caller, put *command.Put, ttl time.Duration) (isDone bool, err error) {
 	ctx = context.WithoutCancel(ctx) // A client that goes away must not leave a lease.
 	s.Member.Data.Read(func(v state.View) { err = errorOf(v.Authorize(&caller, put)) })
-	if err == nil {
-		put.Lease = rand.Int64() | 1
-		_, _, err = s.propose(ctx, caller, &command.LeaseGrant{ID: put.Lease, TTL: s.Registry.LeaseSeconds(ttl)})
-	}
-	if err != nil {
+	if err := cmp.Or(err, s.requireWritable(caller)); err != nil {
 		return false, err
 	}
-	noLease := command.Compare{Key: put.Key, Target: command.CompareLease}
-	_, isDone, err = s.propose(ctx, caller, &command.Txn{Compares: []command.Compare{noLease}, Success: []command.Command{put}})
-	if !isDone {
+	put.Lease = rand.Int64() | 1
+	grant, noLease := &command.LeaseGrant{ID: put.Lease, TTL: s.Registry.LeaseSeconds(ttl)}, command.Compare{Key: put.Key, Target: command.CompareLease}
+	_, isDone, err = outcomeOf(s.Registry.ProposeLeased(ctx, caller, grant, &command.Txn{Compares: []command.Compare{noLease}, Success: []command.Command{put}}))
+	if isUnknown := admin.StatusOf(err) == http.StatusServiceUnavailable; !isDone && (isUnknown || s.hasLease(put.Lease)) {
 		_ = s.revoke(ctx, caller, put.Lease) // After an error, it stays for its whole TTL.
 	}
 	return isDone, err
+}
+
+func (s *Server) hasLease(id int64) (has bool) {
+	s.Member.Data.Read(func(v state.View) { _, has = v.Lease(id) })
+	return has
 }
 
 // renew reports whether a lease was still there.
