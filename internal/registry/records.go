@@ -50,25 +50,28 @@ func WithAddress(r services.Record, host string, port int, zone string) (service
 	return r, nil
 }
 
-// Listed is an instance in a list of Consul or Eureka.
-type Listed struct {
+// Foreign is an instance that another protocol has registered.
+type Foreign struct {
 	services.Record
 	Entry *services.Decoded
 }
 
-// Records returns the instances of a list. One that isOwn does not accept is foreign: it needs a port, has the ID
-// SERVICE:HOST:PORT, and has its zone in the metadata. An address is listed as foreign at most once, and not beside an
-// own instance, because a program may register through several protocols.
-func Records(list *catalog.List, isOwn func(*services.Record) bool) (own, foreign []Listed) {
-	byID, ownIDs := map[string]Listed{}, map[string]bool{}
+// Split returns the entries of a list that a protocol has registered, and the other instances. A foreign instance needs
+// a port, has the ID SERVICE:HOST:PORT, and has its zone in the metadata. An address is listed as foreign at most once,
+// and not beside an own instance, because a program may register through several protocols.
+func Split(list *catalog.List, protocol string) (own []*services.Decoded, foreign []Foreign) {
+	byID, ownIDs := map[string]Foreign{}, map[string]bool{}
 	for in, entry := range list.All() {
+		if entry.Protocol() == protocol {
+			if own = append(own, entry); in.Status != api.InstanceDown {
+				ownIDs[list.Name+":"+in.Endpoints[0]] = true
+			}
+			continue
+		}
 		r := entry.AsRecord(in)
-		id := list.Name + ":" + net.JoinHostPort(r.Host, strconv.Itoa(r.Port))
-		if isOwn(&r) {
-			own, ownIDs[id] = append(own, Listed{r, entry}), ownIDs[id] || r.Status != api.InstanceDown
-		} else if r.Port != 0 && byID[id].Status != api.InstanceUp {
+		if id := list.Name + ":" + net.JoinHostPort(r.Host, strconv.Itoa(r.Port)); r.Port != 0 && byID[id].Status != api.InstanceUp {
 			r.ID, r.Metadata = id, withZone(r.Metadata, r.Zone)
-			byID[id] = Listed{r, entry}
+			byID[id] = Foreign{r, entry}
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {

@@ -220,7 +220,7 @@ func (c *Catalog) wakeLocked(label string) {
 	for _, r := range c.readers {
 		r.noteLocked(label)
 	}
-	for wake := range c.watchers[label] {
+	for wake := range c.watchers.of(label) {
 		(*wake)()
 	}
 }

@@ -26,7 +26,7 @@ func (h *homes) note(label string, g *group) {
 	case !hasHome && isClear:
 		h.rootOf[label] = root
 	case !hasHome:
-	case g.byRoot[home] != nil && (root == home || !isClear):
+	case g.byRoot.has(home) && (root == home || !isClear):
 		delete(h.awaySince, label)
 	case wasAway:
 	case len(h.awaySince) < awayMax:
@@ -39,7 +39,7 @@ func (h *homes) note(label string, g *group) {
 // isEmpty reports whether a label has a home without entries.
 func (h *homes) isEmpty(label string, g *group) bool {
 	home, hasHome := h.rootOf[label]
-	return hasHome && g.byRoot[home] == nil
+	return hasHome && !g.byRoot.has(home)
 }
 
 // maybeExpire forgets the homes whose time is over, and adds their labels. It looks once a minute.

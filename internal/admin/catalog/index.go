@@ -132,13 +132,13 @@ func (x *index) readLog(v state.View, labels map[string]bool) bool {
 			names[name] = true
 		}
 		for _, input := range [...]api.Name{name, parentOf(name)} {
-			if x.dependents[input] != nil {
+			if x.dependents.has(input) {
 				inputs[input] = true
 			}
 		}
 	})
 	for input := range inputs {
-		for name := range x.dependents[input] {
+		for name := range x.dependents.of(input) {
 			names[name] = true
 		}
 	}
@@ -196,7 +196,7 @@ func (x *index) reload(v state.View, names map[api.Name]bool, labels map[string]
 		steps.step(decodeBytes + len(it.Data))
 	}
 	for folder := range strayFolders {
-		for d := range x.members[folder] {
+		for d := range x.members.of(folder) {
 			for _, label := range labelsOf(d) {
 				labels[label] = true
 			}
@@ -292,7 +292,7 @@ func (g *group) plainRoot() (root string, isClear bool) {
 		for root = range g.byRoot {
 		}
 	}
-	return root, g.byRoot[root] != nil
+	return root, g.byRoot.has(root)
 }
 
 // labelsOf returns the DNS labels of an entry: each of its names alone, and with its root.

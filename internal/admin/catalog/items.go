@@ -38,7 +38,7 @@ func (all *itemWatchers) wake(name string, node bool) {
 		if length > len(name) {
 			continue
 		}
-		for w := range all.byPrefix[api.NameOf(name[:length], node)] {
+		for w := range all.byPrefix.of(api.NameOf(name[:length], node)) {
 			if w.accepts(name[length:]) {
 				w.wake()
 			}
@@ -47,8 +47,8 @@ func (all *itemWatchers) wake(name string, node bool) {
 }
 
 func (all *itemWatchers) wakeAll() {
-	for _, watchers := range all.byPrefix {
-		for w := range watchers {
+	for prefix := range all.byPrefix {
+		for w := range all.byPrefix.of(prefix) {
 			w.wake()
 		}
 	}

@@ -74,7 +74,7 @@ type List struct {
 	JSON func() []byte
 
 	entries []*services.Decoded
-	memo
+	services.Forms
 }
 
 // Position rises with each change of an item or of the users, and with a restore that bumps the revision. It is never
@@ -134,13 +134,13 @@ func (x *index) listingOf(label string) *listing {
 	}
 	l := &listing{hasLostHome: x.homes.isEmpty(label, g), partial: x.partialFolders(), changedAt: g.changedAt}
 	folders := map[api.Name]bool{}
-	for _, members := range g.byRoot {
-		for d := range members {
+	for root := range g.byRoot {
+		for d := range g.byRoot.of(root) {
 			l.entries, folders[d.Folder()] = append(l.entries, d), true
 		}
 	}
 	for folder := range folders {
-		l.entries = slices.AppendSeq(l.entries, maps.Keys(x.strays[folder]))
+		l.entries = slices.AppendSeq(l.entries, x.strays.of(folder))
 	}
 	g.listing = l
 	return l

@@ -23,7 +23,7 @@ type Overview struct {
 	// ReadAt orders the overviews of a member.
 	ReadAt time.Time
 
-	memo
+	services.Forms
 }
 
 // overviewSlot has the last overview of a viewer.
@@ -146,7 +146,7 @@ func (c *Catalog) Find(handle string, caller *command.Caller) (found []*services
 	var l listing
 	c.read(func(state.View) {
 		if code = state.Incomplete; !c.index.isIncomplete {
-			l.entries, code = slices.Collect(maps.Keys(c.index.byHandle[handle])), state.OK
+			l.entries, code = slices.Collect(c.index.byHandle.of(handle)), state.OK
 		}
 	}, func(v state.View) {
 		found = l.visibleTo(&stepper{view: v}, caller)

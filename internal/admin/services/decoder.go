@@ -64,7 +64,7 @@ func (dec *Decoder) Decode(from Entry) *Decoded {
 		if is && len(d.Value) <= valueBytesMax {
 			if in, ok := l.decode(d.entry); ok {
 				d.service, d.instance = l.serviceAt(d.entry, p.named(in.service)), new(in.bounded(d.entry))
-				d.avoidedBy, d.handles = in.avoidedBy, in.handles
+				d.avoidedBy, d.handles, d.protocol = in.avoidedBy, in.handles, in.protocol
 				break
 			}
 		}
@@ -82,6 +82,8 @@ type Decoded struct {
 	service            serviceKey    // zero for a stray
 	instance           *api.Instance // nil if no layout decodes the entry
 	avoidedBy, handles []string      // see instance
+	protocol           string        // see instance
+	Forms
 }
 
 // IsStray reports whether the entry names no service. Group shows it as unreadable if its folder has a service.
@@ -106,6 +108,9 @@ func (d *Decoded) Names() []string {
 
 // Handles returns the Handles of the entry's Record.
 func (d *Decoded) Handles() []string { return d.handles }
+
+// Protocol returns the Protocol of the entry's Record. It is empty for other layouts.
+func (d *Decoded) Protocol() string { return d.protocol }
 
 // Inputs returns the items and folders that decoding has asked the Source for. They need not exist.
 func (d *Decoded) Inputs() []api.Name { return d.inputs }

@@ -36,8 +36,9 @@ type instance struct {
 	tags          map[string]string // Those with an empty value are left out.
 	// avoidedBy are the routes that take the instance out of service, if they leave another one.
 	avoidedBy []string
-	// dnsTags and handles are the Tags and Handles of a Record.
+	// dnsTags, handles and protocol are the Tags, Handles and Protocol of a Record.
 	dnsTags, handles []string
+	protocol         string
 }
 
 // ifHasEndpoint returns the instance, and whether it has an endpoint.

@@ -251,6 +251,6 @@ func okapiInstance(e *entry) (instance, bool) {
 		in.service = r.Name
 	}
 	in.tags, in.version = r.Metadata, r.Metadata["version"]
-	in.dnsTags, in.handles = r.Tags, r.Handles[:min(len(r.Handles), handlesMax)]
+	in.dnsTags, in.handles, in.protocol = r.Tags, r.Handles[:min(len(r.Handles), handlesMax)], r.Protocol()
 	return in.ifHasEndpoint()
 }

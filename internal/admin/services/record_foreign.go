@@ -19,6 +19,10 @@ func (d *Decoded) AsRecord(in *api.Instance) Record {
 	return r
 }
 
+// Record returns the record of an entry that has a Protocol. It is the same in each list, so its forms can stay with
+// the entry.
+func (d *Decoded) Record() Record { return d.AsRecord(d.instance) }
+
 func foreignRecord(in *api.Instance) Record {
 	r := Record{Zone: in.Zone, RegisteredMS: max(in.Since.UnixMilli(), 0), Metadata: map[string]string{}}
 	if in.Owner == "" {

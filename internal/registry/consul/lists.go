@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/catalog"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/registry"
 	"github.com/okapi-kv/okapi/internal/registry/probe"
@@ -25,30 +26,24 @@ type row struct {
 
 // The forms of a list. Each is built at its first request after a change.
 type (
-	nameRows    []row
-	nodeRows    []row
-	serviceRows []row
-	flatRows    []row
-	healthRows  []row
-	checkRows   []row
+	nameRows    []*row
+	nodeRows    []*row
+	serviceRows []*row
+	flatRows    []*row
+	healthRows  []*row
+	checkRows   []*row
 )
 
-func (in *instance) row(value any) row {
-	return row{in.Name, in.ServiceID, in.Node, worstOf(in.shownChecks()), in.Tags, in.NodeMeta, registry.AppendJSON(nil, value)}
+func (in *instance) row(value any) *row {
+	return &row{in.Name, in.ServiceID, in.Node, worstOf(in.shownChecks()), in.Tags, in.NodeMeta, registry.AppendJSON(nil, value)}
 }
 
 // rowsOf returns the rows of lists that the parameters tag and node-meta select.
-func rowsOf[Form ~[]row](c *call, lists []*catalog.List, build func(*instance) Form) iter.Seq[*row] {
+func rowsOf[Form ~[]*row](c *call, lists []*catalog.List, build func(*instance) Form) iter.Seq[*row] {
 	return func(yield func(*row) bool) {
 		for _, list := range lists {
-			rows := catalog.Derive(list, func() (rows Form) {
-				for _, in := range instancesOf(list) {
-					rows = append(rows, build(in)...)
-				}
-				return rows
-			})
-			for i := range rows {
-				if c.selects(&rows[i]) && !yield(&rows[i]) {
+			for _, r := range services.Derive(list, func() Form { return translate(list, build) }) {
+				if c.selects(r) && !yield(r) {
 					return
 				}
 			}
@@ -131,7 +126,7 @@ func (c *call) getServices(ctx context.Context) (any, error) {
 		if c.query.Has("tag") || c.query.Has("node-meta") {
 			return json.RawMessage(c.tagsOf(all))
 		}
-		return json.RawMessage(catalog.Derive(all, func() serviceTags { return c.tagsOf(all) }))
+		return json.RawMessage(services.Derive(all, func() serviceTags { return c.tagsOf(all) }))
 	})
 }
 

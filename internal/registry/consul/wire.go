@@ -40,21 +40,28 @@ type (
 	}
 )
 
-// instancesOf translates a list. A foreign instance is on the node of its host. It is left out unless it is up,
-// because Spring also calls critical ones.
-func instancesOf(list *catalog.List) (all []*instance) {
-	own, foreign := registry.Records(list, isOwn)
-	for i, one := range append(own, foreign...) {
-		in := instanceOf(&one.Record)
-		if i >= len(own) && one.Status == api.InstanceUp {
-			in = &instance{Record: one.Record, registration: registration{Node: one.Host, ServiceID: one.ID, Weights: weights{1, 1}}}
+// translate returns the rows of a list. Those of a Consul client's instance stay with its entry, so a change encodes
+// only what has changed. A foreign instance is on the node of its host. It is left out unless it is up, because Spring
+// also calls critical ones.
+func translate[Form ~[]*row](list *catalog.List, build func(*instance) Form) (rows Form) {
+	rowsOfEntry := func(entry *services.Decoded, in *instance) Form {
+		if in == nil || in.IsRetired() {
+			return nil
 		}
-		if in != nil && !in.IsRetired() {
-			in.indexes = indexes{one.Entry.CreateRevision, one.Entry.ModRevision}
-			all = append(all, in)
+		in.indexes = indexes{entry.CreateRevision, entry.ModRevision}
+		return build(in)
+	}
+	own, foreign := registry.Split(list, protocol)
+	for _, entry := range own {
+		rows = append(rows, services.Derive(entry, func() Form { return rowsOfEntry(entry, instanceOf(new(entry.Record()))) })...)
+	}
+	for _, one := range foreign {
+		if one.Status == api.InstanceUp {
+			on := registration{Node: one.Host, ServiceID: one.ID, Weights: weights{1, 1}}
+			rows = append(rows, rowsOfEntry(one.Entry, &instance{Record: one.Record, registration: on})...)
 		}
 	}
-	return all
+	return rows
 }
 
 func (in *instance) wireNode(datacenter string) wireNode {

@@ -76,8 +76,6 @@ type stored struct {
 
 const secureKey = "secure"
 
-func isOwn(r *services.Record) bool { return r.Eureka != nil }
-
 // registered returns an instance with the status that its client has reported; nil unless r is one of Eureka.
 func registered(r *services.Record) *instance {
 	var s stored

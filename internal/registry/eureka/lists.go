@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/admin/catalog"
+	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/registry"
 )
 
@@ -20,27 +21,36 @@ type application struct {
 }
 
 func applicationOf(list *catalog.List) *application {
-	return catalog.Derive(list, func() *application {
+	return services.Derive(list, func() *application {
 		a, seen := &application{counts: map[string]int{}}, map[string]bool{}
-		add := func(in *instance, from *registry.Listed) {
-			if in != nil && !seen[in.id()] { // A client keeps each ID once, and the hash code must count alike.
-				in.complete(&from.Record)
-				a.instances, seen[in.id()] = append(a.instances, newListed(in, from.Entry.ModRevision)), true
-				a.counts[in.Status]++
+		add := func(one *listed) {
+			if one != nil && !seen[one.id()] { // A client keeps each ID once, and the hash code must count alike.
+				a.instances, seen[one.id()] = append(a.instances, one), true
+				a.counts[one.Status]++
 			}
 		}
-		own, others := registry.Records(list, isOwn)
-		for i := range own {
-			add(registered(&own[i].Record), &own[i])
+		own, others := registry.Split(list, protocol)
+		for _, entry := range own {
+			add(services.Derive(entry, func() *listed { return listedOf(entry, new(entry.Record()), registered) }))
 		}
-		for i := range others {
-			if !strings.EqualFold(others[i].Name, list.Name) { // It is here by its alias. Clients keep one list for each name.
-				others[i].Name = list.Name
+		for _, other := range others {
+			if !strings.EqualFold(other.Name, list.Name) { // It is here by its alias. Clients keep one list for each name.
+				other.Name = list.Name
 			}
-			add(foreign(&others[i].Record), &others[i])
+			add(listedOf(other.Entry, &other.Record, foreign))
 		}
 		return a
 	})
+}
+
+// listedOf returns nil if translate does.
+func listedOf(entry *services.Decoded, r *services.Record, translate func(*services.Record) *instance) *listed {
+	in := translate(r)
+	if in == nil {
+		return nil
+	}
+	in.complete(r)
+	return newListed(in, entry.ModRevision)
 }
 
 // hashCode is Applications.getReconcileHashCode: it only counts the statuses.
@@ -65,7 +75,7 @@ func hashOf(all *catalog.Overview) hashCode {
 }
 
 func fullList(all *catalog.Overview) *document {
-	return catalog.Derive(all, func() *document {
+	return services.Derive(all, func() *document {
 		d := &document{hash: hashOf(all), version: all.ChangedAt}
 		for _, list := range all.Lists {
 			d.instances = append(d.instances, applicationOf(list).instances...)

@@ -170,7 +170,7 @@ func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(
 	all := hostsOf(of.serviceName, list)
 	hosts, clusters := make(registry.EncodedArray, 0, len(all)), strings.Split(of.clusters, ",")
 	for i := range all {
-		if all[i].Enabled && keep(&all[i]) && (of.clusters == "" || slices.Contains(clusters, all[i].ClusterName)) {
+		if all[i].Enabled && keep(all[i]) && (of.clusters == "" || slices.Contains(clusters, all[i].ClusterName)) {
 			hosts = append(hosts, all[i].json)
 		}
 	}
@@ -180,19 +180,26 @@ func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(
 	}, nil
 }
 
-func hostsOf(of serviceName, list *catalog.List) []host {
-	return catalog.Derive(list, func() (all []host) {
+// hostsOf translates a list. The host of a Nacos client stays with its entry, so a change encodes only what has changed.
+func hostsOf(of serviceName, list *catalog.List) []*host {
+	return services.Derive(list, func() (all []*host) {
 		for listed, entry := range list.All() {
-			if r := entry.AsRecord(listed); r.Port != 0 || r.Nacos != nil {
-				in := instanceOf(&r)
-				in.nameAfter(of)
-				encoded := registry.AppendJSON(nil, in)
-				in.Metadata = nil // The JSON has them.
-				all = append(all, host{in, encoded})
+			if entry.Protocol() == protocol {
+				all = append(all, services.Derive(entry, func() *host { return newHost(of, new(entry.Record())) }))
+			} else if r := entry.AsRecord(listed); r.Port != 0 {
+				all = append(all, newHost(of, &r))
 			}
 		}
 		return all
 	})
+}
+
+func newHost(of serviceName, r *services.Record) *host {
+	in := instanceOf(r)
+	in.nameAfter(of)
+	encoded := registry.AppendJSON(nil, in)
+	in.Metadata = nil // The JSON has them.
+	return &host{in, encoded}
 }
 
 func (c *call) listServices(ctx context.Context) (object, error) {
@@ -222,7 +229,7 @@ func (c *call) listServices(ctx context.Context) (object, error) {
 type serviceNames []string
 
 func namesOf(all *catalog.Overview) serviceNames {
-	return catalog.Derive(all, func() serviceNames {
+	return services.Derive(all, func() serviceNames {
 		names := map[string]bool{}
 		for _, list := range all.Lists {
 			for _, entry := range list.All() {
