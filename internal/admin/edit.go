@@ -164,6 +164,9 @@ func editItem(it *api.EditItem) (out command.EditItem, err error) {
 	if out.Data, err = it.Value.Bytes(); err != nil {
 		return out, errors.New("value_base64 is no Base64")
 	}
+	if it.KeepValue && len(out.Data) > 0 {
+		return out, errors.New("keep_value and a new value exclude each other: give one")
+	}
 	if err := readCondition(it.If, &out); err != nil {
 		return out, err
 	}

@@ -83,6 +83,7 @@ func TestEditAnswers(t *testing.T) {
 		{`{"name":"/x","if":"1f"}`, 400, `/x: if \"1f\": want absent, present, missing, or the tag`},
 		{`{"name":"/x","kind":"ephemeral"}`, 400, `want persistent, container or ttl`},
 		{`{"name":"key:x","kind":"ttl"}`, 400, `a key has no kind`},
+		{`{"name":"/x","keep_value":true,"value":"2"}`, 400, `/x: keep_value and a new value exclude each other`},
 		{`{"name":"key:x","ttl_ms":5}`, 400, `a key has no kind`},
 		{`{"name":"key:x","acl":[{"perms":"r"}]}`, 400, `a key has no kind`},
 		{`{"name":"key:x","if":"1f"}`, 400, `key:x: if \"1f\": want absent, present, missing, or the tag`},
