@@ -40,6 +40,11 @@ func NoteLocation(c *Config) error {
 // NoteStart is NoteLocation, and also records the count of a start. 0 says that the server gives up its data.
 func NoteStart(c *Config, start uint64) error {
 	dir := c.NoteDir()
+	if dir != "" && start != 0 && exists(c.DataDir) { // With a dataLogDir, nothing else creates it.
+		if err := vfs.MakeFolder(vfs.OS(), dir); err != nil {
+			return err
+		}
+	}
 	dataDir, errDir := filepath.Abs(dir)
 	own, errOwn := filepath.Abs(c.DataDir)
 	last := lastLocation(dataDir)

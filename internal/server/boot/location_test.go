@@ -58,6 +58,16 @@ func TestUnmountedDataLogDir(t *testing.T) {
 	must(t, os.RemoveAll(logs+"/okapi"), os.Remove(dir+"/okapi.location"), runZoo(dir, logs, nil))
 }
 
+// As ZooKeeper does, okapi creates a missing dataDir. Only its note there shows that dataLogDir has changed.
+func TestChangedDataLogDirWithNewDataDir(t *testing.T) {
+	t.Parallel()
+	dir, logs := t.TempDir()+"/new/zookeeper", t.TempDir()
+	must(t, runZoo(dir, logs, nil))
+	if err := runZoo(dir, t.TempDir(), nil); !strings.Contains(fmt.Sprint(err), "okapi's data are in "+logs) {
+		t.Errorf("%v, want a refusal that names %s", err, logs)
+	}
+}
+
 func TestLocationKeepsItsFormat(t *testing.T) {
 	t.Parallel()
 	dir, logs := t.TempDir(), t.TempDir()
@@ -148,8 +158,10 @@ func runConfig(cfg config.Config, reason error) error {
 }
 
 func loadZoo(dir, logDir string) (config.Config, error) {
-	if err := os.WriteFile(dir+"/zoo.cfg", []byte("dataDir="+dir+"\nclientPort=2181\ndataLogDir="+logDir+"\n"), 0o600); err != nil {
-		return config.Config{}, err
-	}
-	return config.LoadZooKeeper(dir+"/zoo.cfg", nil, os.ReadFile)
+	return config.LoadZooKeeper(dir+"/zoo.cfg", nil, func(name string) ([]byte, error) {
+		if name != dir+"/zoo.cfg" {
+			return os.ReadFile(name)
+		}
+		return []byte("dataDir=" + dir + "\nclientPort=2181\ndataLogDir=" + logDir + "\n"), nil
+	})
 }
