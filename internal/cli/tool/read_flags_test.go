@@ -64,7 +64,7 @@ func TestReading(t *testing.T) {
 		{"tree /app -L 1", "/app\n├── a  (2 below)\n├── a-b\n└── config\n"},
 		{"tree /app --limit 4", "/app\n├── a\n│   └── deep  (1 below)\n├── a-b\n└── config\n"},
 		{"tree /app --limit 2", "/app\n├── a  (2 below)\n├── a-b\n└── … and 1 more\n"},
-		{"tree key:foo", "key:foo\n├── bar\n└── foo\n"},
+		{"tree key:foo", "key:foo\n├── (itself)\n└── bar\n"},
 		{"tree key:", "key:\n├── bin\n├── foo\n├── foo/\n│   └── bar\n└── /registry/\n    ├── pods/\n    │   ├── x\n    │   └── y\n    └── z\n"},
 		{"du /app", "ITEMS  BYTES  NAME\n3      26     /app/a\n6      39     /app\n"},
 		{"du /app -a --sort --limit 2", "ITEMS  BYTES  NAME\n6      39     /app\n3      26     /app/a\n"},

@@ -63,7 +63,11 @@ type branch struct {
 
 // add adds a subtree. A subtree may come before the one that it is in. The whole comes last.
 func (p *treeDrawing) add(u *api.Usage) error {
-	text := strings.TrimPrefix(u.Name.Path+u.Name.Key, p.above)
+	text, isBelow := strings.CutPrefix(u.Name.Path+u.Name.Key, p.above)
+	if !isBelow { // The key foo belongs to the tree of foo/. Under its own name, it would look like foo/foo.
+		p.all = append(p.all, &branch{Usage: u, text: "(itself)"})
+		return nil
+	}
 	p.all = append(p.all, &branch{Usage: u, text: p.decode(text), place: strings.ReplaceAll(strings.TrimLeft(text, "/"), "/", "\x00")})
 	return nil
 }
