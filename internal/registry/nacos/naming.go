@@ -180,7 +180,7 @@ func (s *Server) serviceInfo(of subscription, caller *command.Caller, keep func(
 	}, nil
 }
 
-// hostsOf translates a list. The host of a Nacos client stays with its entry, so a change encodes only what has changed.
+// hostsOf translates a list. The host of a Nacos client stays with its entry, so it is encoded only once.
 func hostsOf(of serviceName, list *catalog.List) []*host {
 	return services.Derive(list, func() (all []*host) {
 		for listed, entry := range list.All() {
