@@ -215,6 +215,11 @@ func TestFailures(t *testing.T) {
 			t.Errorf("%s while nobody is served: status %d, %s", path, w.Code, w.Body)
 		}
 	}
+	for path, method := range map[string]string{"snapshot": "GET", "restore": "POST"} {
+		if w := s.ask(t, method, "/commands/"+path, ""); w.Code != 503 {
+			t.Errorf("%s while nobody is served: status %d, %s, want 503", path, w.Code, w.Body)
+		}
+	}
 }
 
 // TestEnsemble: a member of several shows the others.

@@ -226,7 +226,11 @@ func (s *Server) run(w http.ResponseWriter, r *http.Request, name string) (a *an
 		return &answer{command: name, err: reason, status: http.StatusForbidden}
 	}
 	if !c.unserved && !s.Member.Ensemble().Serves {
-		return &answer{command: name, err: "This ZooKeeper instance is not currently serving requests"}
+		a = &answer{command: name, err: "This ZooKeeper instance is not currently serving requests"}
+		if c.needsRoot { // ZooKeeper sends 200, and curl then saves the error as a backup.
+			a.status = http.StatusServiceUnavailable
+		}
+		return a
 	}
 	if c.needsRoot {
 		refused := s.admit(r, &caller)
