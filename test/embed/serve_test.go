@@ -56,7 +56,9 @@ func program(t *testing.T) string {
 // serve starts a command, and reads its addresses. rest has its further output.
 func serve(t *testing.T, cmd *exec.Cmd) (addresses map[string]string, rest io.Reader) {
 	t.Helper()
-	cmd.Stderr = t.Output()
+	if cmd.Stderr == nil {
+		cmd.Stderr = t.Output()
+	}
 	out, err := cmd.StdoutPipe()
 	must(t, err)
 	must(t, cmd.Start())
@@ -72,6 +74,8 @@ func testEndsWithItsPipe(t *testing.T, okapi string) {
 	cmd.Dir, cmd.Env = t.TempDir(), []string{"OKAPI_MAX_TXN_OPS=not a number", "OKAPI_DATA_DIR=data"}
 	in, err := cmd.StdinPipe()
 	must(t, err)
+	var log strings.Builder
+	cmd.Stderr = io.MultiWriter(&log, t.Output())
 	addresses, rest := serve(t, cmd)
 
 	s, c := connect(t, addresses["zookeeper"]), etcdClient(t, addresses["etcd"])
@@ -87,6 +91,9 @@ func testEndsWithItsPipe(t *testing.T, okapi string) {
 		t.Errorf("after the first line: got %q, %v, want nothing", more, err)
 	}
 	must(t, cmd.Wait())
+	if strings.Contains(log.String(), "/dev/null") {
+		t.Errorf("the log names a file of a member that has none:\n%s", &log)
+	}
 	if files, err := os.ReadDir(cmd.Dir); err != nil || len(files) > 0 {
 		t.Errorf("files: got %v, %v, want none", files, err)
 	}

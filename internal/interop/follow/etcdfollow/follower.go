@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -378,7 +379,8 @@ func (f *Follower) requireSpace(ctx context.Context, source *etcdSource, file st
 func (f *Follower) snapshotPath(file string) string { return filepath.Join(f.o.Folder, file) }
 
 func (f *Follower) removeSnapshot(file string) {
-	if err := os.Remove(f.snapshotPath(file)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	err := os.Remove(f.snapshotPath(file))
+	if err != nil && !errors.Is(err, os.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) { // A member in memory has no directory.
 		f.o.Log.Warn("the copied snapshot of the etcd could not be deleted", "reason", err)
 	}
 }
