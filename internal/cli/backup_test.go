@@ -2,6 +2,8 @@ package cli
 
 import (
 	"bytes"
+	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -18,6 +20,10 @@ func TestCommandsOnKeptBackups(t *testing.T) {
 	const third, fifth = "2026-12-25T19:23:42.368Z (revision 3, zxid 0x200000004)", "2026-12-25T19:23:46.455Z (revision 5, zxid 0x200000006)"
 	dir := t.TempDir()
 	program := Program{OpenBackup: server.OpenBackup, Restore: boot.Restore, Export: boot.Export, ExportEtcd: boot.ExportEtcd}
+	zoo := "dataDir=" + filepath.ToSlash(dir) + "\nclientPort=2181\nserver.1=127.0.0.1:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2888:3888\n"
+	if err := errors.Join(os.WriteFile(dir+"/zoo.cfg", []byte(zoo), 0o600), os.WriteFile(dir+"/myid", []byte("1"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
 	for _, c := range []struct{ line, out, errs string }{
 		{"backup list PLACE", "to " + fifth + "\n  snapshots: 1, files: 4", ""},
 		{"backup list PLACE -o json", `"revision": 5`, ""},
@@ -30,6 +36,7 @@ func TestCommandsOnKeptBackups(t *testing.T) {
 		{"snapshot restore PLACE --data-dir DIR/new --zxid 0x200000004", third, ""},
 		{"get key:a --from DIR/new", "1", ""},
 		{"snapshot restore PLACE --data-dir DIR/three --name a --initial-cluster a=http://127.0.0.1:2380,b=http://b:2380,c=http://c:2380", "restore all 3 members with --at 2026-12-25T19:23:46.455Z,", ""},
+		{"zookeeper --import=PLACE DIR/zoo.cfg", "do the same with the same data on all 3 servers", ""}, // It has no --at.
 		{"snapshot restore PLACE --data-dir DIR/other --rev 3 --at 1h", "", "want one of --at, --rev and --zxid"},
 		{"snapshot restore PLACE --data-dir DIR/other --at 2999-01-01", "", "it has not come yet"},
 		{"snapshot restore DIR/new --data-dir DIR/other --rev 3", "", "has only one moment"},

@@ -91,10 +91,10 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		fmt.Fprintln(out, note)
 	}
 	switch n := len(founding.Members); {
+	case n > 1 && cfg.ByName(): // okapi zookeeper has no --at.
+		fmt.Fprintf(out, "do the same with the same data on all %d servers, then start them\n", n)
 	case n > 1 && HasSeries(from.Path) && from.Target.Revision+from.Target.Zxid == 0: // "10m" is another time for each.
 		fmt.Fprintf(out, "restore all %d members with %s, then start each one with the server settings of its restore\n", n, backup.AtFlag(end))
-	case n > 1 && cfg.ByName():
-		fmt.Fprintf(out, "do the same with the same data on all %d servers, then start them\n", n)
 	case n > 1:
 		fmt.Fprintf(out, "restore all %d members from this backup, then start each one with the server settings of its restore\n", n)
 	}
