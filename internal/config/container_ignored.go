@@ -55,6 +55,19 @@ func (in Container) checkIgnored(cfg *Config, file string, why ignoredBecause) e
 	return in.refuseOpenEtcd(cfg)
 }
 
+// warnOfDataDir adds a warning to cfg if ZooKeeper's settings override the user's OKAPI_DATA_DIR. The data may then be
+// outside the volume.
+func (in Container) warnOfDataDir(cfg *Config) {
+	own := filepath.Clean(cmp.Or(Variables(in.Environment)["OKAPI_DATA_DIR"], cfg.DataDir))
+	if cfg.IsZooKeeper() && own != filepath.Clean(cfg.DataDir) && own != filepath.Join(in.Folder, "okapi") {
+		cfg.notes = append(cfg.notes, Note{
+			Setting: "OKAPI_DATA_DIR",
+			Reason:  "is ignored with ZooKeeper's settings, and the data are in " + cfg.DataDir + ": mount a volume there",
+			Warning: true,
+		})
+	}
+}
+
 // findRequiredLogin returns the name of a setting in any source that requires a login of ZooKeeper clients, or "".
 // allow says how to withdraw it.
 func (in Container) findRequiredLogin(variables map[string]string, file string) (name, allow string) {

@@ -37,6 +37,7 @@ func LoadContainer(in Container) (cfg Config, left Backup, err error) {
 	file, mounted := in.findZooFile(variables)
 	if mounted {
 		cfg, left, err = loadFile(file, in.Environment, readFile)
+		in.warnOfDataDir(&cfg)
 		err = cmp.Or(err, refuseEtcdVolume(in.Folder, cfg), in.checkIgnored(&cfg, file, besideZooFile))
 		return cfg, left, err
 	}
@@ -44,6 +45,7 @@ func LoadContainer(in Container) (cfg Config, left Backup, err error) {
 	switch {
 	case slices.ContainsFunc(given, setsZooKeeper):
 		cfg, left, err = in.loadZooKeeper(variables, filepath.Dir(file), readFile)
+		in.warnOfDataDir(&cfg)
 		if err == nil && slices.ContainsFunc(given, setsEtcd) {
 			cfg.notes = append(cfg.notes, Note{
 				Setting: "ETCD_…",

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,6 +40,16 @@ func valuesOf(c Config, flags map[string]string) map[string]string {
 	}
 	maps.DeleteFunc(all, func(flag, _ string) bool { _, wanted := flags[flag]; return !wanted })
 	return all
+}
+
+func TestContainerWarnsOfIgnoredDataDir(t *testing.T) {
+	for own, wantsWarning := range map[string]bool{"/none/own": true, "/none/data/okapi": false, "/none/log/okapi/": false} {
+		cfg, err := inContainer(t, nil, "ZOO_DATA_LOG_DIR=/none/log", "OKAPI_DATA_DIR="+own)
+		warns := slices.ContainsFunc(cfg.notes, func(n Note) bool { return n.Setting == "OKAPI_DATA_DIR" && strings.Contains(n.Reason, "/none/log/okapi") })
+		if err != nil || warns != wantsWarning {
+			t.Errorf("%s: %v and the notes %v, want a warning: %t", own, err, cfg.notes, wantsWarning)
+		}
+	}
 }
 
 func TestContainerVariables(t *testing.T) {
