@@ -45,7 +45,9 @@ func valuesOf(c Config, flags map[string]string) map[string]string {
 func TestContainerWarnsOfIgnoredDataDir(t *testing.T) {
 	for own, wantsWarning := range map[string]bool{"/none/own": true, "/none/data/okapi": false, "/none/log/okapi/": false} {
 		cfg, err := inContainer(t, nil, "ZOO_DATA_LOG_DIR=/none/log", "OKAPI_DATA_DIR="+own)
-		warns := slices.ContainsFunc(cfg.notes, func(n Note) bool { return n.Setting == "OKAPI_DATA_DIR" && strings.Contains(n.Reason, "/none/log/okapi") })
+		warns := slices.ContainsFunc(cfg.notes, func(n Note) bool {
+			return n.Setting == "OKAPI_DATA_DIR" && strings.Contains(n.Reason, "/none/log/okapi")
+		})
 		if err != nil || warns != wantsWarning {
 			t.Errorf("%s: %v and the notes %v, want a warning: %t", own, err, cfg.notes, wantsWarning)
 		}
