@@ -28,7 +28,7 @@ var errInvalidSession = registry.Refuse(http.StatusInternalServerError, "invalid
 func (s *Server) requireWritable(caller command.Caller) (err error) {
 	s.Member.Data.Read(func(v state.View) {
 		if followed := v.FollowedEtcd(); followed.IsCopy() || v.Awaited.Keys || followed.IsGivingBack() && caller.Protocol == command.Internal {
-			err = registry.Refuse(http.StatusConflict, "Consul clients cannot write while okapi follows an etcd: take over first")
+			err = registry.Refuse(http.StatusConflict, "Consul clients cannot write while okapi follows an etcd: run okapi follow finish etcd first")
 		}
 	})
 	return cmp.Or(s.RequireQuorum(), err)
