@@ -18,7 +18,7 @@ import (
 func (m *member) describeMember() api.Status {
 	r, s := m.reading(), m.replica.Status()
 	out := api.Status{Time: m.Clock.Now().UTC(), Member: m.describeSelf(&r), Cluster: m.describeCluster(&r), Forwards: true}
-	out.Member.Disk.Hangs = s.DiskHangs
+	out.Member.Disk.Hangs = s.DiskIsSilent
 	if s.Compared.Number > 0 {
 		out.Member.Compared = s.Compared.Verdict.String()
 	}

@@ -19,10 +19,12 @@ func (m *Node) watchDisk() {
 // diskHangs tells whether the disk has not responded for two election timeouts while another member leads. Then no
 // client should wait here until the disk works again: another member can serve it.
 func (m *Node) diskHangs() bool {
-	return m.followsLeader() && m.hungTicks >= 2*m.opts.ElectionTicks
+	return m.followsLeader() && m.diskIsSilent()
 }
 
 // hung tells whether this member leads and its disk has not responded for two election timeouts.
 func (m *Node) hung() bool {
-	return m.leads() && m.hungTicks >= 2*m.opts.ElectionTicks
+	return m.leads() && m.diskIsSilent()
 }
+
+func (m *Node) diskIsSilent() bool { return m.hungTicks >= 2*m.opts.ElectionTicks }

@@ -37,6 +37,8 @@ type Status struct {
 	// Clients are better off there. Installs says that the disk is busy with a snapshot from another member, which may
 	// be the only reason.
 	DiskHangs, Installs bool
+	// DiskIsSilent is DiskHangs, whoever leads.
+	DiskIsSilent bool
 	// Compared is the last comparison of this member's state with that of others.
 	Compared Comparison
 	// Proposals are those that this member made as a leader.
@@ -55,7 +57,7 @@ func (m *Node) Status() Status {
 		Members: m.changes.members, ConfMembers: m.changes.confMembers,
 		ReleasesRemoved: len(m.changes.members.Removed) > 0 && m.releasesRemoved(), Following: m.followers, CatchUps: m.catchUps.CatchUps,
 		DiskHangs: m.diskHangs(), Installs: m.restores(), Compared: m.compare.last, Proposals: m.proposals.Proposals,
-		DiskLow: m.disks.low, DiskFull: m.disks.full, LowDisks: slices.Clone(m.disks.lowIDs),
+		DiskIsSilent: m.diskIsSilent(), DiskLow: m.disks.low, DiskFull: m.disks.full, LowDisks: slices.Clone(m.disks.lowIDs),
 	}
 }
 
