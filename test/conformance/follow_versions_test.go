@@ -3,6 +3,7 @@ package conformance
 import (
 	"errors"
 	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -26,6 +27,7 @@ func TestFollowOldZooKeeper(t *testing.T) {
 			if answer := tools.RunOkapi(t, "follow", "check", peers); answer.Failed() || !strings.Contains(answer.Out, "lets okapi follow") {
 				t.Errorf("okapi follow check: %v", answer)
 			}
+			checkWatchOfOldServer(t, ensemble.Leader(), conn)
 			o := startTrial(t, 1, "--follow-zookeeper", peers)
 			owner := connectZK(t, o.Members[0].ZooKeeper)
 			session := owner.SessionID()
@@ -61,6 +63,21 @@ func TestFollowOldZooKeeper(t *testing.T) {
 			}
 		})
 	}
+}
+
+// checkWatchOfOldServer: okapi watch works without addWatch, also after its first event.
+func checkWatchOfOldServer(t *testing.T, server *harness.Member, conn *zk.Conn) {
+	t.Helper()
+	watch := harness.StartProcess(t, server, exec.CommandContext(t.Context(), tools.Okapi, "watch", "/copied", "--endpoints", server.ZooKeeper))
+	for _, value := range []string{"first value", "second value"} {
+		watch.Await(t, func() string {
+			if _, err := conn.Set("/copied", []byte(value), -1); err != nil || !strings.Contains(watch.Output(), value) {
+				return fmt.Sprintf("okapi watch has not shown %q: %v", value, err)
+			}
+			return ""
+		})
+	}
+	succeed(t, watch.Kill())
 }
 
 // startOldEnsemble starts three servers with the libraries in test/java/zookeeper-VERSION.xml. It also returns their

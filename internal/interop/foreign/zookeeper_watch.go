@@ -36,6 +36,19 @@ func (z *zooKeeper) Watch(ctx context.Context, what state.Subtree, revision int6
 	if err := wantsZnode(what.Node, revision); err != nil {
 		return err
 	}
+	err := z.watch(ctx, zkWatch{Subtree: what}, ready, fn)
+	if errors.Is(err, errNoAddWatch) {
+		err = z.watch(ctx, zkWatch{Subtree: what, once: true}, ready, fn)
+	}
+	return err
+}
+
+// errNoAddWatch says that the ZooKeeper is older than 3.6. It closes the connection after a request that it does not
+// know (UnimplementedRequestProcessor).
+var errNoAddWatch = errors.New("the ZooKeeper has no addWatch")
+
+// watch runs a watch on a connection of its own.
+func (z *zooKeeper) watch(ctx context.Context, w zkWatch, ready func(), fn func(*state.ItemChange) bool) error {
 	c, err := z.dial(ctx, zkWatchTimeout)
 	if err != nil {
 		return err
@@ -45,7 +58,7 @@ func (z *zooKeeper) Watch(ctx context.Context, what state.Subtree, revision int6
 		stop()
 		c.close()
 	}()
-	w := zkWatch{Subtree: what, conn: c}
+	w.conn = c
 	if err = w.begin(); err == nil {
 		ready()
 		err = w.run(fn)
@@ -62,6 +75,10 @@ type zkLostError struct{ error }
 
 // begin sets the watch.
 func (w *zkWatch) begin() error {
+	if w.once {
+		_, err := w.watchOnce()
+		return err
+	}
 	mode := int32(0)
 	if w.Deep {
 		mode = 1
@@ -78,9 +95,7 @@ func (w *zkWatch) begin() error {
 		return admin.Refuse(http.StatusNotImplemented, "unimplemented",
 			"this ZooKeeper is older than 3.6, and cannot watch what is below a znode: watch single ones, without -r")
 	}
-	w.once = true
-	_, err = w.watchOnce()
-	return err
+	return errNoAddWatch
 }
 
 // watchOnce sets a watch for one event. It reports whether the znode exists.
