@@ -37,7 +37,7 @@ type Status struct {
 	// Clients are better off there. Installs says that the disk is busy with a snapshot from another member, which may
 	// be the only reason.
 	DiskHangs, Installs bool
-	// DiskIsSilent is DiskHangs, whoever leads.
+	// DiskIsSilent is DiskHangs, also without another leader.
 	DiskIsSilent bool
 	// Compared is the last comparison of this member's state with that of others.
 	Compared Comparison
