@@ -3,12 +3,8 @@ package replica
 import (
 	"context"
 	"errors"
-	"fmt"
-
-	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/okapi-kv/okapi/internal/core/state"
-	"github.com/okapi-kv/okapi/internal/disk/wal"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/support/wait"
@@ -27,27 +23,6 @@ func (r *Replica) openArchive() (err error) {
 	if err == nil {
 		r.store.KeepSnapshots(r.archive.Needs)
 		r.store.KeepVersions(r.archive.Indexed)
-	}
-	return err
-}
-
-// watchedLog lets the eraser remove damage that the archive finds in the log. The next start would fail on it, and the
-// state is still in memory.
-type watchedLog struct {
-	archive.Log
-	r *Replica
-}
-
-// Scan implements archive.Log.
-func (l watchedLog) Scan(lo, hi uint64, fn func([]*raftpb.Entry) error) error {
-	err := l.Log.Scan(lo, hi, fn)
-	damage, is := errors.AsType[*wal.CorruptError](err)
-	if !is {
-		return err
-	}
-	err = fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
-	if l.r.eraser.damaged.CompareAndSwap(0, hi-1) {
-		l.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, and the history since the last one is lost here", "error", err)
 	}
 	return err
 }

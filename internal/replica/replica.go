@@ -200,7 +200,7 @@ func New(o Options) (*Replica, error) {
 	r.applier = apply.NewApplier(o.ID, o.Disk.Feature, r.store, r.waiters)
 	r.applier.Measure(o.Clock, o.Metrics, o.Logger, o.SlowApply)
 	member, err := consensus.NewNode(consensus.Options{
-		ID: o.ID, Incarnation: o.Incarnation, Boot: o.Disk.Boot, Log: o.Disk.Log,
+		ID: o.ID, Incarnation: o.Incarnation, Boot: o.Disk.Boot, Log: watchedLog{o.Disk.Log, r},
 		TickMS: o.TickMS, ElectionTicks: o.ElectionTicks, Limits: o.Sizes, CompareTicks: int(o.CompareInterval.Milliseconds() / max(1, o.TickMS)),
 		Bootstrap: o.Bootstrap, Waiters: r.waiters, HoldExpiry: r.deletions.holdExpiry, Logger: raftLogger{o.Logger},
 	})

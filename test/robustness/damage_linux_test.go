@@ -3,6 +3,8 @@ package robustness
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/testkit/waittest"
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
@@ -202,4 +205,31 @@ func (d *damager) must(err error) {
 // written returns where the zeros of a segment begin, rounded up to sectors.
 func written(segment []byte) int {
 	return (len(bytes.TrimRight(segment, "\x00")) + 511) / 512 * 512
+}
+
+// TestDamageFoundForLaggingMember: without a history, only a member that lags makes the leader read its old log. The
+// leader must replace the damaged part, or its next start fails.
+func TestDamageFoundForLaggingMember(t *testing.T) {
+	cluster := harness.NewCluster(t, tools, 3, "--history", "0", "--log-level", "info")
+	cluster.Start()
+	leader := cluster.Leader()
+	lags := cluster.Others(leader)[0]
+	lags.Terminate()
+	d, client, value := &damager{operator: &operator{t: t}, victim: leader}, dialFrom(t, leader), make([]byte, 400_000)
+	for range 30 { // more than the leader keeps in memory
+		_, _ = rand.Read(value) // The log is compressed. There is no error.
+		_, err := client.Put(t.Context(), "key", string(value))
+		d.must(err)
+	}
+	segment, err := os.OpenFile(d.newest("wal/*1.wal"), os.O_WRONLY, 0)
+	d.must(err)
+	_, err = segment.WriteAt([]byte("damaged!"), 1_000_000)
+	d.must(errors.Join(err, segment.Close()))
+	lags.Start()
+	waittest.Until(t, "the leader has replaced its log", func() bool { return leader.Logged("the damaged part of the log is replaced") != "" })
+	leader.Terminate()
+	leader.Start()
+	leader.WaitReady()
+	lags.WaitReady()
+	compareMembers(t.Context(), t, "damage", cluster.Members)
 }
