@@ -288,8 +288,10 @@ func chownToImageUser(folder string) error {
 	})
 }
 
-// chownNoteDir lets the user of the image create files in a dataDir of root. ZooKeeper's files keep their owner.
+// chownNoteDir lets the user of the image create files in a dataDir that is missing or belongs to root. ZooKeeper's
+// files keep their owner.
 func chownNoteDir(dir string) {
+	_ = os.MkdirAll(dir, 0o755) // After an error, the start warns.
 	info, err := os.Stat(dir)
 	if err != nil || info.Mode()&0o002 != 0 {
 		return

@@ -391,11 +391,16 @@ func TestContainerImportsOnce(t *testing.T) {
 }
 
 func TestChownNoteDir(t *testing.T) {
-	for owner, want := range map[int]uint32{0: containerUser, 1001: 1001} {
-		dir := t.TempDir()
-		if os.Getuid() != 0 || os.Chown(dir, containerUser, -1) != nil || os.Chown(dir, owner, -1) != nil {
+	for _, c := range []struct {
+		owner int
+		below string
+		want  uint32
+	}{{0, "", containerUser}, {0, "/missing", containerUser}, {1001, "", 1001}} {
+		dir, want := t.TempDir(), c.want
+		if os.Getuid() != 0 || os.Chown(dir, containerUser, -1) != nil || os.Chown(dir, c.owner, -1) != nil {
 			t.Skip("only root can change owners")
 		}
+		dir += c.below
 		chownNoteDir(dir)
 		var got syscall.Stat_t
 		if err := syscall.Stat(dir, &got); err != nil || got.Uid != want {
