@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/okapi-kv/okapi/internal/admin/api"
 	"github.com/okapi-kv/okapi/internal/admin/services"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -148,6 +149,12 @@ func StatusOf(err error) int {
 		return p.status
 	}
 	return http.StatusServiceUnavailable
+}
+
+// MayHaveTakenEffect reports whether the error of a Registry leaves the outcome of a write unknown.
+func MayHaveTakenEffect(err error) bool {
+	p, is := errors.AsType[problemError](err)
+	return is && p.problem.Code == api.CodeUnknownOutcome
 }
 
 // IsRegistered reports whether a znode is an instance of okapi's own registry.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -167,6 +168,22 @@ func TestConsulAtTheLimitOfLeases(t *testing.T) {
 		m.want("PUT /v1/agent/check/pass/service:1", "--max-leases")
 		m.wantAll(consulHealth, `"Status":"(\w+)"`, "[critical]")
 	})
+}
+
+// A session that is refused for certain needs no revoke.
+func TestConsulRefusedSessionWritesNothing(t *testing.T) {
+	withRegistries(t, 1, func(_ *site, m *machine) {
+		m.want("PUT /v1/session/create", "200")
+		time.Sleep(time.Minute)
+		applied := func() string {
+			return regexp.MustCompile(`"raftAppliedIndex":"\d+"`).FindString(m.ask("POST /v3/maintenance/status {}"))
+		}
+		before := applied()
+		m.want("PUT /v1/session/create", "--max-leases")
+		if after := applied(); after != before || after == "" {
+			t.Errorf("%s, want %s", after, before)
+		}
+	}, "OKAPI_MAX_LEASES=1")
 }
 
 // TestConsulMistakesDeleteNothing misspells the fields that narrow a deletion, and names other scopes.

@@ -74,7 +74,7 @@ func (s *Server) create(ctx context.Context, caller command.Caller, put *command
 	grant, noLease := &command.LeaseGrant{ID: put.Lease, TTL: s.Registry.LeaseSeconds(ttl)}, command.Compare{Key: put.Key, Target: command.CompareLease}
 	txn := &command.Txn{Compares: []command.Compare{noLease}, Success: []command.Command{put}}
 	_, isDone, err = outcomeOf(s.Registry.ProposeLeased(ctx, caller, grant, txn))
-	if isUnknown := admin.StatusOf(err) == http.StatusServiceUnavailable; !isDone && (isUnknown || s.hasLease(put.Lease)) {
+	if !isDone && (admin.MayHaveTakenEffect(err) || s.hasLease(put.Lease)) {
 		_ = s.revoke(ctx, caller, put.Lease) // After an error, it stays for its whole TTL.
 	}
 	return isDone, err
