@@ -20,26 +20,27 @@ type watchedLog struct {
 // Entries implements consensus.LogReader.
 func (l watchedLog) Entries(lo, hi, maxBytes uint64) ([]*raftpb.Entry, error) {
 	entries, err := l.Log.Entries(lo, hi, maxBytes)
-	if err != nil && lo <= l.r.store.Applied() { // No snapshot can replace later entries, so the member stops.
-		err = l.noteDamage(hi, err)
+	// Later segments stay, because the backups may still need them. No snapshot can replace an unapplied entry.
+	if damage, is := errors.AsType[*wal.CorruptError](err); is && damage.Entry <= l.r.store.Applied() {
+		return nil, l.replaceUpTo(damage.Entry, damage)
 	}
 	return entries, err
 }
 
 // Scan implements archive.Log.
 func (l watchedLog) Scan(lo, hi uint64, fn func([]*raftpb.Entry) error) error {
-	return l.noteDamage(hi, l.Log.Scan(lo, hi, fn))
+	err := l.Log.Scan(lo, hi, fn)
+	if damage, is := errors.AsType[*wal.CorruptError](err); is {
+		return l.replaceUpTo(hi-1, damage)
+	}
+	return err
 }
 
-// noteDamage takes the error of a read of entries before hi, and returns the error for the reader.
-func (l watchedLog) noteDamage(hi uint64, err error) error {
-	damage, is := errors.AsType[*wal.CorruptError](err)
-	if !is {
-		return err
-	}
-	err = fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
-	if l.r.eraser.damaged.CompareAndSwap(0, hi-1) {
-		l.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, and the history since the last one is lost here", "error", err)
+// replaceUpTo has the eraser drop the log up to an index. It returns the error for the reader.
+func (l watchedLog) replaceUpTo(index uint64, damage *wal.CorruptError) error {
+	err := fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
+	if l.r.eraser.damaged.CompareAndSwap(0, index) {
+		l.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, and the history since the last one may be lost here", "error", err)
 	}
 	return err
 }

@@ -208,15 +208,15 @@ func written(segment []byte) int {
 }
 
 // TestDamageFoundForLaggingMember: without a history, only a member that lags makes the leader read its old log. The
-// leader must replace the damaged part, or its next start fails.
+// leader must replace the damaged segment, or its next start fails. The backups may still need the later ones.
 func TestDamageFoundForLaggingMember(t *testing.T) {
-	cluster := harness.NewCluster(t, tools, 3, "--history", "0", "--log-level", "info")
+	cluster := harness.NewCluster(t, tools, 3, "--history", "0", "--snapshot-bytes", "1GiB", "--log-level", "info")
 	cluster.Start()
 	leader := cluster.Leader()
 	lags := cluster.Others(leader)[0]
 	lags.Terminate()
 	d, client, value := &damager{operator: &operator{t: t}, victim: leader}, dialFrom(t, leader), make([]byte, 400_000)
-	for range 30 { // more than the leader keeps in memory
+	for range 200 { // more than a segment holds
 		_, _ = rand.Read(value) // The log is compressed. There is no error.
 		_, err := client.Put(t.Context(), "key", string(value))
 		d.must(err)
@@ -227,6 +227,7 @@ func TestDamageFoundForLaggingMember(t *testing.T) {
 	d.must(errors.Join(err, segment.Close()))
 	lags.Start()
 	waittest.Until(t, "the leader has replaced its log", func() bool { return leader.Logged("the damaged part of the log is replaced") != "" })
+	d.newest("wal/*2.wal")
 	leader.Terminate()
 	leader.Start()
 	leader.WaitReady()

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -23,6 +24,9 @@ func (l *Log) Entries(lo, hi, maxBytes uint64) ([]*raftpb.Entry, error) {
 	r := reader{next: lo, end: hi, maxBytes: maxBytes}
 	for _, x := range extents {
 		if err := r.read(x); err != nil {
+			if damage, is := errors.AsType[*CorruptError](err); is {
+				damage.Entry = r.next
+			}
 			return nil, err
 		}
 		if r.full {
