@@ -143,7 +143,7 @@ func containerConfig(args, environ []string) (cfg config.Config, left config.Bac
 		return etcdConfig(folder, args[1:], environ)
 	case name == "zkServer.sh":
 		if last := args[len(args)-1]; filepath.Ext(last) == ".cfg" {
-			cfg, err = config.Container{Environment: environ, ReadFile: os.ReadFile}.LoadZooFile(last)
+			cfg, err = config.Container{Environment: environ, Folder: folder, ReadFile: os.ReadFile}.LoadZooFile(last)
 			return cfg, left, err
 		}
 		if i := slices.Index(args, "--config"); i >= 0 && i+1 < len(args) {

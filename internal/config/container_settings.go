@@ -95,6 +95,7 @@ func (in Container) LoadEtcd(args []string) (cfg Config, left Backup, err error)
 func (in Container) LoadZooFile(file string) (Config, error) {
 	variables := Variables(in.Environment)
 	cfg, err := LoadZooKeeper(file, in.Environment, in.withNumber(variables, ""))
+	in.warnOfDataDir(&cfg)
 	err = cmp.Or(err, in.checkIgnored(&cfg, file, besideZooFile))
 	return cfg, err
 }
