@@ -39,7 +39,7 @@ func (l watchedLog) Scan(lo, hi uint64, fn func([]*raftpb.Entry) error) error {
 // replaceUpTo has the eraser drop the log up to an index. It returns the error for the reader.
 func (l watchedLog) replaceUpTo(index uint64, damage *wal.CorruptError) error {
 	err := fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
-	if l.r.eraser.damaged.CompareAndSwap(0, index) {
+	if l.r.eraser.raiseDamaged(index) {
 		l.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, and the history since the last one may be lost here", "error", err)
 	}
 	return err

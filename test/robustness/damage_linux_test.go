@@ -210,7 +210,18 @@ func written(segment []byte) int {
 // TestDamageFoundForLaggingMember: without a history, only a member that lags makes the leader read its old log. The
 // leader must replace the damaged segment, or its next start fails. The backups may still need the later ones.
 func TestDamageFoundForLaggingMember(t *testing.T) {
-	cluster := harness.NewCluster(t, tools, 3, "--history", "0", "--snapshot-bytes", "1GiB", "--log-level", "info")
+	replaceDamagedLog(t, "0", "wal/*1.wal").newest("wal/*2.wal")
+}
+
+// TestArchiveFindsMoreDamage: the archive reads further than the member that lags.
+func TestArchiveFindsMoreDamage(t *testing.T) {
+	replaceDamagedLog(t, "24h", "wal/*1.wal", "wal/*2.wal")
+}
+
+// replaceDamagedLog damages segments of a running leader, lets a member catch up, and restarts the leader.
+func replaceDamagedLog(t *testing.T, history string, segments ...string) *damager {
+	t.Helper()
+	cluster := harness.NewCluster(t, tools, 3, "--history", history, "--snapshot-bytes", "1GiB", "--log-level", "info")
 	cluster.Start()
 	leader := cluster.Leader()
 	lags := cluster.Others(leader)[0]
@@ -221,16 +232,18 @@ func TestDamageFoundForLaggingMember(t *testing.T) {
 		_, err := client.Put(t.Context(), "key", string(value))
 		d.must(err)
 	}
-	segment, err := os.OpenFile(d.newest("wal/*1.wal"), os.O_WRONLY, 0)
-	d.must(err)
-	_, err = segment.WriteAt([]byte("damaged!"), 1_000_000)
-	d.must(errors.Join(err, segment.Close()))
+	for _, pattern := range segments {
+		segment, err := os.OpenFile(d.newest(pattern), os.O_WRONLY, 0)
+		d.must(err)
+		_, err = segment.WriteAt([]byte("damaged!"), 1_000_000)
+		d.must(errors.Join(err, segment.Close()))
+	}
 	lags.Start()
 	waittest.Until(t, "the leader has replaced its log", func() bool { return leader.Logged("the damaged part of the log is replaced") != "" })
-	d.newest("wal/*2.wal")
 	leader.Terminate()
 	leader.Start()
 	leader.WaitReady()
 	lags.WaitReady()
 	compareMembers(t.Context(), t, "damage", cluster.Members)
+	return d
 }
