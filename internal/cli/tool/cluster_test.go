@@ -115,13 +115,16 @@ func (c *trio) shows(status int, texts ...string) {
 	})
 }
 
-// TestStatusOfMembers: okapi status shows the problems of real members, and none while there is none.
-func TestStatusOfMembers(t *testing.T) {
+// bubble runs a test that calls commands in a bubble of synctest.
+func bubble(t *testing.T, test func(*testing.T)) {
 	// The first use of a signal makes channels and a goroutine for all later ones. They must not belong to the bubble.
 	_, stop := signal.NotifyContext(t.Context(), endSignals()...)
 	stop()
-	synctest.Test(t, testStatusOfMembers)
+	synctest.Test(t, test)
 }
+
+// TestStatusOfMembers: okapi status shows the problems of real members, and none while there is none.
+func TestStatusOfMembers(t *testing.T) { bubble(t, testStatusOfMembers) }
 
 func testStatusOfMembers(t *testing.T) {
 	c := newTrio(t)

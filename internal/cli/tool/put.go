@@ -1,10 +1,12 @@
 package tool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"os"
 	"os/signal"
 
@@ -38,20 +40,41 @@ func putCommand() *cobra.Command {
 		if item.KeepValue = item.Value == (api.Value{}); item.KeepValue && len(item.ACL) == 0 {
 			return errors.New("the value is missing: write it behind the name, or - to read it from standard input, or --file FILE")
 		}
+		var done *api.EditResult
 		did := "changed"
-		if item.If = tag; tag == "" {
-			item.If = api.IfPresent
-		}
-		done, err := s.edit(ctx, api.Edit{Items: []api.EditItem{item}})
-		if isMissing(err) && tag == "" && !item.KeepValue {
-			did, item.If = "created", api.IfAny // Another client may have created it in the meantime.
-			done, err = s.edit(ctx, api.Edit{Parents: api.Persistent, Items: []api.EditItem{item}})
+		if item.If = cmp.Or(tag, api.IfPresent); tag != "" || item.KeepValue {
+			done, err = s.edit(ctx, api.Edit{Items: []api.EditItem{item}})
+		} else {
+			done, did, err = s.put(ctx, item)
 		}
 		if err != nil {
 			return err
 		}
 		return w.tell(s, done, did+" "+shown(item.Name))
 	})
+}
+
+// put creates or changes an item, and says which it did. It looks for the item first, because the audit log shows an
+// edit with the wrong condition as a failure. That read needs no quorum, and may be stale.
+func (s *session) put(ctx context.Context, item api.EditItem) (done *api.EditResult, did string, err error) {
+	err = s.Get(ctx, "item", url.Values{"name": {item.Name.String()}, "values": {"false"}, "stale": {"true"}}, new(api.Item))
+	if err != nil && codeOf(err) == "" {
+		return nil, "", err
+	}
+	write := func(condition, parents string) {
+		item.If = condition
+		done, err = s.edit(ctx, api.Edit{Parents: parents, Items: []api.EditItem{item}})
+	}
+	if isMissing(err) {
+		if write(api.IfAbsent, api.Persistent); codeOf(err) != "changed" {
+			return done, "created", err
+		}
+	}
+	if write(api.IfPresent, ""); !isMissing(err) {
+		return done, "changed", err
+	}
+	write(api.IfAny, api.Persistent) // Another client may have created it in the meantime.
+	return done, "created", err
 }
 
 // writeFlags has the flags that put and create share: a value and an access list.
