@@ -72,7 +72,7 @@ func (r *reconfigs) begin(n uint64) {
 			if change.Changes, it.code = translateReconfig(it.reconfig, members); it.code == jute.CodeOK {
 				it.code = reconfigCode(code)
 			}
-			if it.code == jute.CodeOK && c.srv.isStandalone && slices.ContainsFunc(change.Changes, addsVoter) {
+			if it.code == jute.CodeOK && c.srv.isStandalone && slices.ContainsFunc(change.Changes, addsMember) {
 				it.code = jute.CodeUnimplemented // as PrepRequestProcessor answers at a standalone server
 			}
 		}
@@ -100,9 +100,7 @@ func (r *reconfigs) begin(n uint64) {
 	c.pending++
 }
 
-func addsVoter(c command.MemberChange) bool {
-	return c.Action == command.AddMember && c.Role == command.Voter
-}
+func addsMember(c command.MemberChange) bool { return c.Action == command.AddMember }
 
 // noteRefused writes the changes that a refused reconfig would have made to the audit log.
 func (r *reconfigs) noteRefused(request *jute.ReconfigRequest, why error) {

@@ -212,13 +212,15 @@ func TestReconfigIsDisabled(t *testing.T) {
 	}
 }
 
-// TestReconfigOfStandalone: a second voter could never connect, and would cost the quorum.
+// TestReconfigOfStandalone: a second server could never connect. As a voter, it would cost the quorum.
 func TestReconfigOfStandalone(t *testing.T) {
 	inside(t, Options{Standalone: true}, func(d *testServer) {
 		d.reconfigurable()
 		d.replica.do(command.Caller{}, &command.SetLevel{Level: command.LevelClickHouse})
 		d.replica.do(command.Caller{}, &command.Declare{ID: 1, Settings: []command.SettingValue{{Setting: command.SettingSkipACL, Value: 1}}})
-		d.login().want(jute.CodeUnimplemented, jute.OpReconfig, &jute.ReconfigRequest{Joining: "server.2=b:1:2;3", From: -1})
+		for _, line := range []string{"server.2=b:1:2;3", "server.2=b:1:2:observer;3"} {
+			d.login().want(jute.CodeUnimplemented, jute.OpReconfig, &jute.ReconfigRequest{Joining: line, From: -1})
+		}
 	})
 }
 

@@ -93,7 +93,7 @@ type Options struct {
 	// SuperSubject is the subject of the super user's certificate (zookeeper.X509AuthenticationProvider.superUser), as
 	// whoAmI shows it; empty for none.
 	SuperSubject string
-	// Standalone says that no other server can reach this member, so reconfig must not add a voter.
+	// Standalone says that no other server can reach this member, so reconfig must not add a server.
 	Standalone bool
 	// SASL configures logins by SASL.
 	SASL SASL
