@@ -220,6 +220,10 @@ func TestRefusals(t *testing.T) {
 			Problem{Code: "not-caught-up", Missing: 4711, Error: "the member does not answer or is 4711 log entries behind: start it and let it catch up first"},
 		},
 		{
+			state.Result{Code: state.NotCaughtUp, Detail: "0"},
+			Problem{Code: "not-caught-up", Error: "the member does not answer or is an unknown number of log entries behind: start it and let it catch up first"},
+		},
+		{
 			state.Result{Code: state.BadMemberChange},
 			Problem{Code: "bad-change-of-members", Error: "the change is not possible: one voter must remain, and a member cannot get the role that it already has"},
 		},

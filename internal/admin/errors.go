@@ -144,7 +144,7 @@ func refusedChange(r state.Result) Problem {
 		p.Error = "the change would leave too few running voters for a majority: start the members that are down, or remove the lost ones first"
 	case state.NotCaughtUp:
 		p.Missing, _ = strconv.ParseUint(r.Detail, 10, 64) // It is 0 if there is no number.
-		p.Error = fmt.Sprintf("the member does not answer or is %d log entries behind: start it and let it catch up first", p.Missing)
+		p.Error = "the member " + api.NotCaughtUpText(p.Missing) + ": start it and let it catch up first"
 	case state.BadMemberChange:
 		p.Error = "the change is not possible: one voter must remain, and a member cannot get the role that it already has"
 	default:

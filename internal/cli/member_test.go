@@ -286,6 +286,11 @@ func TestPromoteWaits(t *testing.T) {
 		if got := follower.asked(); len(got) != 2 {
 			t.Errorf("it was asked %q, want the same twice", got)
 		}
+		follower.problems = []admin.Problem{{Error: "it has never answered", Code: "not-caught-up"}}
+		status, _, errs = member(follower.URL, "promote", "cafe")
+		if want := "waiting: cafe does not answer or is an unknown number of log entries behind\n"; status != 0 || errs != want {
+			t.Errorf("status %d, errs %q, want %q", status, errs, want)
+		}
 		status, _, errs = member(follower.URL, "promote", "n9", "--timeout", "500ms")
 		for _, want := range []string{
 			"waiting: n9 is unknown or has not started yet: start it, or give its id\n",

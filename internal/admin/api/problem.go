@@ -1,5 +1,7 @@
 package api
 
+import "fmt"
+
 // Problem is an error of the API.
 type Problem struct {
 	// Error is the text for people, with what to do.
@@ -9,7 +11,7 @@ type Problem struct {
 	Code string `json:"code"`
 	// Name is the item with the problem, if there is one.
 	Name *Name `json:"name,omitempty"`
-	// Missing is the number of entries that a member lacks, for "not-caught-up".
+	// Missing is the number of entries that a member lacks, for "not-caught-up". It is left out if it is unknown.
 	Missing uint64 `json:"missing,omitempty"`
 }
 
@@ -46,3 +48,11 @@ const (
 	// CodeUnreachable says that a request was for another member, which has not answered.
 	CodeUnreachable = "member-unreachable"
 )
+
+// NotCaughtUpText says why a member gets no vote, after its name. missing is Problem.Missing.
+func NotCaughtUpText(missing uint64) string {
+	if missing == 0 {
+		return "does not answer or is an unknown number of log entries behind"
+	}
+	return fmt.Sprintf("does not answer or is %d log entries behind", missing)
+}

@@ -142,7 +142,7 @@ func (t *memberTool) promote() *cobra.Command {
 			case errors.Is(err, errNotStarted):
 				why = "is unknown or has not started yet: start it, or give its id"
 			case errors.As(err, &p) && p.Code == "not-caught-up":
-				why = fmt.Sprintf("does not answer or is %d log entries behind", p.Missing)
+				why = api.NotCaughtUpText(p.Missing)
 			case err != nil:
 				return err
 			default:

@@ -83,7 +83,7 @@ type ChangeMembers struct {
 	// If that znode has changed by then, the changes are refused.
 	Since   uint64
 	Verdict Verdict
-	// Behind is for NotCaughtUp: how many entries the future voter lacks.
+	// Behind is for NotCaughtUp: how many entries the future voter lacks; 0 if the leader does not know.
 	Behind uint64
 }
 

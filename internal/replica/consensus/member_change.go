@@ -200,7 +200,7 @@ func (m *Node) judgeChange(next state.Membership) (v command.Verdict, behind uin
 			present++
 		case known && was.Role != command.Voter:
 			if behind := m.behind(id); behind > m.opts.Limits.CaughtUpEntries || c.alive.timedOut(m.opts.ElectionTicks) {
-				return command.NotCaughtUp, behind
+				return command.NotCaughtUp, m.knownLag(id)
 			}
 			awaited = true
 		}
@@ -224,6 +224,14 @@ func (m *Node) behind(id uint64) uint64 {
 		return missing
 	}
 	return max(m.opts.Limits.CaughtUpEntries+1, missing)
+}
+
+// knownLag is behind for operators. It is 0 unless the member receives entries as they come: else behind is a guess.
+func (m *Node) knownLag(id uint64) uint64 {
+	if m.raft.Status().Progress[id].State != tracker.StateReplicate {
+		return 0
+	}
+	return m.behind(id)
 }
 
 // takeChanges moves the membership changes of a new leader from the queue of all commands to their own.

@@ -139,6 +139,18 @@ func TestUnknownPeerWasRemoved(t *testing.T) {
 	}
 }
 
+// TestRefusalInventsNoLag: the leader does not know the lag of a learner that has never answered.
+func TestRefusalInventsNoLag(t *testing.T) {
+	o := newLeader(t)
+	o.dead = map[uint64]bool{4: true}
+	if r := o.change(add(4, command.Learner)); r.Code != state.OK {
+		t.Fatalf("adding a learner ends with %v", r.Code)
+	}
+	if r := o.change(role(4, command.Voter)); r.Code != state.NotCaughtUp || r.Detail != "0" {
+		t.Errorf("its promotion ends with %v and the lag %q, want %v and 0", r.Code, r.Detail, state.NotCaughtUp)
+	}
+}
+
 // TestBehind: a member that receives entries as they come lacks what it has not confirmed. Another one counts as too
 // far behind for a vote, however few entries it lacks.
 func TestBehind(t *testing.T) {
