@@ -79,6 +79,9 @@ func (e *jobRun) beginIn(v state.View, asked *api.Job) (state.Code, *problemErro
 	if code != state.OK {
 		return code, nil
 	}
+	if source.Seq() == 0 {
+		return e.refuseEmpty()
+	}
 	if asOf := e.asOf.seq; asOf > now.Seq() || e.job.Kind == job.Restore && asOf > 0 && asOf < source.Seq() {
 		text := fmt.Sprintf("as_of %d: want a change that has been made, and that is not before the moment to restore", asOf)
 		return state.OK, &problemError{http.StatusBadRequest, Problem{Code: api.CodeBadRequest, Error: text}}
@@ -117,10 +120,18 @@ func (e *jobRun) findSource(now state.Browser, asked *api.Job) (source state.Bro
 			source, code = now, state.OK
 		}
 	}
-	if code == state.OK && source.Seq() == 0 {
-		code = state.Compacted // A restore to an empty state would remove everything.
-	}
 	return source, code
+}
+
+// refuseEmpty refuses a job whose source is the state before the first change. For programs, that is a moment which the
+// history lacks.
+func (e *jobRun) refuseEmpty() (state.Code, *problemError) {
+	if e.job.Kind != job.Restore {
+		return state.Compacted, nil
+	}
+	status, p := unreadable(state.Compacted, e.query.name)
+	p.Error = "the cluster was empty then, so a restore could only remove data: choose a later moment, or use okapi rm"
+	return state.OK, &problemError{status, p}
 }
 
 // pin keeps those states of the job that are in memory, and gives it those from the disk.

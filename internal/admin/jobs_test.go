@@ -241,8 +241,10 @@ func TestJobRefusals(t *testing.T) {
 	}{
 		{"restore", `{"name":"/app"}`, 400, "a restore needs the moment"},
 		{"restore", `{"name":"/app","rev":99}`, 400, "there is no such revision yet"},
-		{"restore", `{"name":"/app","recursive":true,"before":1}`, 410, "the history of /app goes back to"},
-		{"restore", `{"name":"key:foo","before":1}`, 410, "the history of key:foo goes back to"},
+		{"restore", `{"name":"/app","recursive":true,"before":1}`, 410, "the cluster was empty then"},
+		{"restore", `{"name":"/app","recursive":true,"before":2}`, 410, "the cluster was empty then"}, // Changes 1 and 2 are of one command.
+		{"restore", `{"name":"key:foo","at":"2001-01-01"}`, 410, "UTC: choose a later moment"},
+		{"restore", `{"name":"key:foo","before":1}`, 410, "the cluster was empty then"},
 		{"remove", `{"name":"/gone"}`, 404, "/gone does not exist"},
 		{"remove", `{"name":"/zookeeper/quota"}`, 400, "cannot be changed so"},
 		{"copy", `{"name":"/app","recursive":true}`, 400, "to is missing"},

@@ -128,6 +128,9 @@ func historyStart(b state.Browser, n api.Name) string {
 	if n.Node() {
 		return text + ": --tree-history says how long znodes are remembered, and a backup may have what is older"
 	}
+	if b.LastForgotten(false) == 0 { // No compaction has dropped anything.
+		return text + ": choose a later moment"
+	}
 	return text + ": keys are remembered up to the last compaction, and a backup may have what is older"
 }
 
