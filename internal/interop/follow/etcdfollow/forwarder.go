@@ -120,6 +120,7 @@ func (e outcomeError) Error() string { return e.text }
 func (e outcomeError) Unwrap() error { return e.outcome }
 
 var (
+	errNoCopy         = outcomeError{"okapi has not begun to copy the followed etcd (see okapi follow status)", command.NotDone}
 	errNoConnection   = outcomeError{"this member cannot connect to the followed etcd (see okapi follow status)", command.NoLeader}
 	errUsersNotCopied = outcomeError{"the followed etcd has authentication on, and okapi lacks its users (see okapi follow status)", command.NoLeader}
 )
@@ -348,7 +349,7 @@ func (f *Forwarder) connectWithUsers(ctx context.Context) (*etcdSource, error) {
 }
 
 // connectToWrite waits while the cluster gives the keys back, and returns a connection to the etcd. The error is
-// command.NotDone if the cluster does not follow the etcd any more.
+// command.NotDone if the cluster does not follow the etcd yet, or any more.
 func (f *Forwarder) connectToWrite(ctx context.Context) (*etcdSource, error) {
 	for {
 		switch now := f.o.followed(); {
@@ -356,6 +357,8 @@ func (f *Forwarder) connectToWrite(ctx context.Context) (*etcdSource, error) {
 			return nil, follow.ErrTrial
 		case now.IsCopy() && !now.IsGivingBack():
 			return f.connect(ctx)
+		case !now.IsCopy() && len(now.Servers) == 0: // After a cutover, the state still has the servers.
+			return nil, errNoCopy
 		case !now.IsCopy() || !wait.Sleep(ctx, follow.CutoverPoll):
 			return nil, command.NotDone
 		}

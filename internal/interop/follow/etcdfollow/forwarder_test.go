@@ -141,6 +141,17 @@ func TestReadAfterRestore(t *testing.T) {
 	}
 }
 
+// TestWriteBeforeCopy: a cluster whose revision is above the etcd's never begins its copy. The error of a write points
+// to the status, which has that cause.
+func TestWriteBeforeCopy(t *testing.T) {
+	a := followtest.NewMember()
+	f := NewForwarder(Options{Member: a, Records: follow.NewRecords(a, command.SourceEtcd, 1, follow.Flags{}), Log: slog.New(slog.DiscardHandler)})
+	_, err := f.Propose(t.Context(), command.Caller{}, &command.Put{Key: "a"})
+	if want := "okapi follow status"; !errors.Is(err, command.NotDone) || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want the outcome NotDone with %q", err, want)
+	}
+}
+
 // TestWriteNamesTheEtcd: the error blames the etcd. Its outcome lets clients try other endpoints.
 func TestWriteNamesTheEtcd(t *testing.T) {
 	e := &playedEtcd{keys: written("a1", "a2")}
