@@ -104,6 +104,13 @@ func Unreadable(code state.Code, name api.Name) error {
 // as that of the state machine.
 func RefuseEdit(r state.Result, e *command.Edit) error { return *refusedEdit(r, e) }
 
+// RefuseQuotaOrDisk is RefuseEdit for QuotaExceeded from okapi's ZooKeeper port, where it can also mean full disks.
+func RefuseQuotaOrDisk(r state.Result, e *command.Edit) error {
+	refused := refusedEdit(r, e)
+	refused.problem.Error += ", or okapi's disks are full: run okapi status at its client URL"
+	return *refused
+}
+
 // ErrNoHistory refuses a request about the past.
 var ErrNoHistory = Refuse(http.StatusNotImplemented, "no-history",
 	"this server keeps no history that okapi can read: let an okapi follow it, which does not change it, and ask that one (see okapi follow --help)")

@@ -92,6 +92,9 @@ func whyNoSession(ctx context.Context, s Server) error {
 	switch answer, err := askWord(ctx, s, "srvr"); {
 	case strings.HasPrefix(answer, zkNotServing):
 		return errNotServing
+	case isOkapi(answer):
+		return errors.New("this okapi is at a connection limit, is behind the other servers, or has full disks while it follows: " +
+			"run okapi status at its client URL")
 	case strings.HasPrefix(answer, "Zookeeper version"):
 		return errors.New("it accepts no more clients from this machine (maxClientCnxns), or is behind the other servers")
 	case answer != "": // such as "srvr is not executed because it is not in the whitelist."

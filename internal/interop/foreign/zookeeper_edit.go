@@ -52,7 +52,7 @@ func (z *zooKeeper) Edit(ctx context.Context, e *command.Edit) (revision int64, 
 			r.Code = state.Changed
 		}
 		if r.Code != state.OK {
-			return 0, admin.RefuseEdit(r, e)
+			return 0, x.refuseEdit(ctx, r, e)
 		}
 		if !p.plan.RaisesMore {
 			return 0, p.changeACLs(ctx, x)
@@ -98,7 +98,7 @@ func (p *zkEditPlan) changeACLs(ctx context.Context, x *zkExchange) error {
 			if r.Code == state.BadVersion {
 				r.Code = state.Changed
 			}
-			err = admin.RefuseEdit(r, p.Edit)
+			err = x.refuseEdit(ctx, r, p.Edit)
 		}
 		if err != nil && len(p.plan.Items) > 0 {
 			return admin.PartlyDone(fmt.Sprintf("the values are written, and the ACL of %s is not: %v", it.Name, err), err)
@@ -122,6 +122,17 @@ func refusedChange(code jute.ErrorCode, item int) state.Result {
 		r.Code, r.Detail = state.BadArguments, r.Detail+" "+inWords(code)
 	}
 	return r
+}
+
+// refuseEdit returns the error for an Edit that the server has refused. okapi reports full disks as a quota, because
+// ZooKeeper's protocol has no code for them.
+func (x *zkExchange) refuseEdit(ctx context.Context, r state.Result, e *command.Edit) error {
+	if r.Code == state.QuotaExceeded {
+		if answer, _ := askWord(ctx, x.conn.server, "srvr"); isOkapi(answer) { // Without an answer, it counts as a ZooKeeper.
+			return admin.RefuseQuotaOrDisk(r, e)
+		}
+	}
+	return admin.RefuseEdit(r, e)
 }
 
 // zkRequestBytesMax is the largest request that a ZooKeeper takes, unless its jute.maxbuffer says otherwise.

@@ -40,6 +40,15 @@ func (z *zooKeeper) all(t *testing.T) (found []string) {
 	return found
 }
 
+// TestFullDiskIsNoQuota: okapi's ZooKeeper port has one error code for a quota and for full disks.
+func TestFullDiskIsNoQuota(t *testing.T) {
+	z := openZooKeeper(t, startZooKeeper(t, "tree-quota-bytes", "100000"))
+	_, err := z.Edit(t.Context(), &command.Edit{Items: []command.EditItem{{Node: true, Name: "/a", Data: make([]byte, 200_000)}}})
+	if want := "a quota of znodes is used up, or okapi's disks are full"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
 // TestRefusedEditChangesNothing: if one item of an Edit is refused, the others are not changed either, and the error
 // says why.
 func TestRefusedEditChangesNothing(t *testing.T) {

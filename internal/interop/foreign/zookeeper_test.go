@@ -67,6 +67,15 @@ func (z *zooKeeper) create(t *testing.T, paths ...string) {
 	}
 }
 
+// TestNoSessionAtOkapi: an okapi that follows a ZooKeeper opens no session while its disks are full. Its answer to srvr
+// is the same as at a connection limit.
+func TestNoSessionAtOkapi(t *testing.T) {
+	err := whyNoSession(t.Context(), Server{Network: "tcp", Address: startZooKeeper(t)})
+	if want := "has full disks"; !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q among the causes", err, want)
+	}
+}
+
 // TestWalkInByteOrder: whatever the names are, and whatever part of the tree is visited, the znodes come in the byte
 // order of their paths, with what was asked for.
 func TestWalkInByteOrder(t *testing.T) {
