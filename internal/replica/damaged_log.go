@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
+	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/okapi-kv/okapi/internal/disk/wal"
@@ -20,27 +22,48 @@ type watchedLog struct {
 // Entries implements consensus.LogReader.
 func (l watchedLog) Entries(lo, hi, maxBytes uint64) ([]*raftpb.Entry, error) {
 	entries, err := l.Log.Entries(lo, hi, maxBytes)
-	// Later segments stay, because the backups may still need them. No snapshot can replace an unapplied entry.
-	if damage, is := errors.AsType[*wal.CorruptError](err); is && damage.Entry <= l.r.store.Applied() {
-		return nil, l.replaceUpTo(damage.Entry, damage)
-	}
-	return entries, err
+	return entries, l.r.eraser.noteDamage(err)
 }
 
 // Scan implements archive.Log.
 func (l watchedLog) Scan(lo, hi uint64, fn func([]*raftpb.Entry) error) error {
-	err := l.Log.Scan(lo, hi, fn)
-	if damage, is := errors.AsType[*wal.CorruptError](err); is {
-		return l.replaceUpTo(hi-1, damage)
+	return l.r.eraser.noteDamage(l.Log.Scan(lo, hi, fn))
+}
+
+// noteDamage has the log dropped up to the entry that a read has found damaged. Later segments stay, because the
+// backups may still need them. It returns the error for the reader.
+func (e *eraser) noteDamage(err error) error {
+	damage, is := errors.AsType[*wal.CorruptError](err)
+	if !is || damage.Entry > e.r.store.Applied() { // No snapshot can replace an unapplied entry.
+		return err
+	}
+	err = fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
+	if e.raiseDamaged(damage.Entry) {
+		e.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, and the history since the last one may be lost here", "error", err)
 	}
 	return err
 }
 
-// replaceUpTo has the eraser drop the log up to an index. It returns the error for the reader.
-func (l watchedLog) replaceUpTo(index uint64, damage *wal.CorruptError) error {
-	err := fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
-	if l.r.eraser.raiseDamaged(index) {
-		l.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, and the history since the last one may be lost here", "error", err)
+// raiseDamaged notes damage up to an index, and reports whether none was known.
+func (e *eraser) raiseDamaged(index uint64) (isFirst bool) {
+	for {
+		if known := e.damaged.Load(); e.damaged.CompareAndSwap(known, max(known, index)) {
+			return known == 0
+		}
 	}
-	return err
+}
+
+// replaceDamage does the next step for a damaged log. In the end it reads the applied entries that are left, because a
+// disk that has damaged one segment may have damaged more.
+func (e *eraser) replaceDamage(ctx context.Context) {
+	damaged, log := e.damaged.Load(), e.r.opts.Disk.Log
+	if damaged == 0 || !e.dropSegments(ctx, damaged) {
+		return
+	}
+	first, last := log.Bounds()
+	err := e.noteDamage(log.Scan(first, min(last, e.r.store.Applied())+1, func([]*raftpb.Entry) error { return ctx.Err() }))
+	isInterrupted := ctx.Err() != nil || errors.Is(err, raft.ErrCompacted)
+	if !isInterrupted && e.damaged.CompareAndSwap(damaged, 0) {
+		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", damaged)
+	}
 }

@@ -61,15 +61,6 @@ func (r *Replica) HasDamagedLog() bool {
 	return r.eraser.hasBadSegments() || r.lacksSnapshot.Load() || r.lacksOther.Load()
 }
 
-// raiseDamaged notes damage up to an index, and reports whether none was known. A later read can find more.
-func (e *eraser) raiseDamaged(index uint64) (isFirst bool) {
-	for {
-		if known := e.damaged.Load(); e.damaged.CompareAndSwap(known, max(known, index)) {
-			return known == 0
-		}
-	}
-}
-
 // hasBadSegments reports whether the log has a damaged or lost segment.
 func (e *eraser) hasBadSegments() bool { return e.damaged.Load() != 0 || e.r.opts.Disk.Log.HasLost() }
 
@@ -90,9 +81,7 @@ func (e *eraser) maybeBegin() {
 
 // step does the next step. Only the snapshotter calls it.
 func (e *eraser) step(ctx context.Context) {
-	if damaged := e.damaged.Load(); damaged != 0 && e.dropSegments(ctx, damaged) && e.damaged.CompareAndSwap(damaged, 0) {
-		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", damaged)
-	}
+	e.replaceDamage(ctx)
 	if e.r.opts.Disk.Log.HasLost() {
 		e.dropSegments(ctx, 0)
 	}

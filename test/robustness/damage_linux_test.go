@@ -207,15 +207,19 @@ func written(segment []byte) int {
 	return (len(bytes.TrimRight(segment, "\x00")) + 511) / 512 * 512
 }
 
-// TestDamageFoundForLaggingMember: without a history, only a member that lags makes the leader read its old log. The
-// leader must replace the damaged segment, or its next start fails. The backups may still need the later ones.
+// TestDamageFoundForLaggingMember: a member that lags makes the leader read its old log. The leader must replace the
+// damaged segment, or its next start fails. The backups may still need the later ones.
 func TestDamageFoundForLaggingMember(t *testing.T) {
-	replaceDamagedLog(t, "0", "wal/*1.wal").newest("wal/*2.wal")
+	for _, history := range []string{"0", "24h"} {
+		t.Run(history, func(t *testing.T) { replaceDamagedLog(t, history, "wal/*1.wal").newest("wal/*2.wal") })
+	}
 }
 
-// TestArchiveFindsMoreDamage: the archive reads further than the member that lags.
-func TestArchiveFindsMoreDamage(t *testing.T) {
-	replaceDamagedLog(t, "24h", "wal/*1.wal", "wal/*2.wal")
+// TestMoreDamageIsFound: the leader also replaces a damaged segment that the lagging member has not asked for.
+func TestMoreDamageIsFound(t *testing.T) {
+	for _, history := range []string{"0", "24h"} {
+		t.Run(history, func(t *testing.T) { replaceDamagedLog(t, history, "wal/*1.wal", "wal/*2.wal") })
+	}
 }
 
 // replaceDamagedLog damages segments of a running leader, lets a member catch up, and restarts the leader.

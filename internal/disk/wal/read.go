@@ -24,9 +24,6 @@ func (l *Log) Entries(lo, hi, maxBytes uint64) ([]*raftpb.Entry, error) {
 	r := reader{next: lo, end: hi, maxBytes: maxBytes}
 	for _, x := range extents {
 		if err := r.read(x); err != nil {
-			if damage, is := errors.AsType[*CorruptError](err); is {
-				damage.Entry = r.next
-			}
 			return nil, err
 		}
 		if r.full {
@@ -123,7 +120,7 @@ func (r *reader) read(x extent) error {
 		r.frame = slices.Grow(r.frame[:0], int(x.batchBytes))[:x.batchBytes]
 		_, payload, err := x.segment.readBatch(x.batchOffset, r.frame)
 		if err != nil {
-			return err
+			return r.withEntry(err)
 		}
 		r.segment, r.batchOffset, r.payload = x.segment, x.batchOffset, payload
 	}
@@ -133,7 +130,7 @@ func (r *reader) read(x extent) error {
 	for index := x.first; index <= last; index++ {
 		kind, data, n := parseEntry(r.payload[at:])
 		if n == 0 {
-			return x.segment.corrupt(x.batchOffset, fmt.Sprintf("entry %d is malformed", index))
+			return r.withEntry(x.segment.corrupt(x.batchOffset, fmt.Sprintf("entry %d is malformed", index)))
 		}
 		at += n
 		if index < r.next {
@@ -152,6 +149,14 @@ func (r *reader) read(x extent) error {
 		r.next++
 	}
 	return nil
+}
+
+// withEntry sets the Entry of a *CorruptError, and returns err.
+func (r *reader) withEntry(err error) error {
+	if damage, is := errors.AsType[*CorruptError](err); is {
+		damage.Entry = r.next
+	}
+	return err
 }
 
 // fill sets the entry and returns it.
