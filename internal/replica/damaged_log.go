@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/okapi-kv/okapi/internal/disk/wal"
@@ -37,11 +36,17 @@ func (e *eraser) noteDamage(err error) error {
 	if !is || damage.Entry > e.r.store.Applied() { // No snapshot can replace an unapplied entry.
 		return err
 	}
-	err = fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
-	if e.raiseDamaged(damage.Entry) {
-		e.r.opts.Logger.Error("the log cannot be read: okapi replaces it by a snapshot, and the history since the last one may be lost here", "error", err)
+	if err = describeDamage(damage); e.raiseDamaged(damage.Entry) {
+		e.r.opts.Logger.Error(logIsDamaged, "error", err)
 	}
 	return err
+}
+
+const logIsDamaged = "the log cannot be read: okapi replaces it by a snapshot, and the history since the last one may be lost here"
+
+// describeDamage leaves out the advice of a CorruptError, which is for a member that cannot start.
+func describeDamage(damage *wal.CorruptError) error {
+	return fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
 }
 
 // raiseDamaged notes damage up to an index, and reports whether none was known.
@@ -53,17 +58,18 @@ func (e *eraser) raiseDamaged(index uint64) (isFirst bool) {
 	}
 }
 
-// replaceDamage does the next step for a damaged log. In the end it reads the applied entries that are left, because a
-// disk that has damaged one segment may have damaged more.
+// replaceDamage does the next step for a damaged log. In the end it checks the segments that are left, because a disk
+// that has damaged one may have damaged more.
 func (e *eraser) replaceDamage(ctx context.Context) {
-	damaged, log := e.damaged.Load(), e.r.opts.Disk.Log
+	damaged := e.damaged.Load()
 	if damaged == 0 || !e.dropSegments(ctx, damaged) {
 		return
 	}
-	first, last := log.Bounds()
-	err := e.noteDamage(log.Scan(first, min(last, e.r.store.Applied())+1, func([]*raftpb.Entry) error { return ctx.Err() }))
-	isInterrupted := ctx.Err() != nil || errors.Is(err, raft.ErrCompacted)
-	if !isInterrupted && e.damaged.CompareAndSwap(damaged, 0) {
+	err := e.r.opts.Disk.Log.Check(ctx)
+	if damage, is := errors.AsType[*wal.CorruptError](err); is {
+		e.raiseDamaged(damage.Entry)
+		e.r.opts.Logger.Error(logIsDamaged, "error", describeDamage(damage))
+	} else if err == nil && e.damaged.CompareAndSwap(damaged, 0) {
 		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", damaged)
 	}
 }

@@ -317,6 +317,7 @@ func (r *recovery) readSegment(s *segment) (sealed bool, err error) {
 		r.last = place
 		r.end.sequence, r.end.crc = header.sequence+1, header.crc
 		r.end.offset += n
+		s.syncedBytes = r.end.offset
 		sealed = header.flags&flagSeal != 0
 	}
 	return true, nil

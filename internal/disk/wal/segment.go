@@ -43,6 +43,8 @@ type segment struct {
 	// guards both.
 	readers  int
 	released bool
+	// syncedBytes is where its last synced batch ends, or 0. Log.mu guards it.
+	syncedBytes int64
 }
 
 // segmentHeader has the owner of the segment, its connection to the segment before it, and the state of the log when it

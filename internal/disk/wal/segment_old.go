@@ -13,8 +13,11 @@ import (
 // isOldLocked returns whether a segment is lost, or began before the log knew that an entry is committed. Later
 // segments have only entries above it.
 func (l *Log) isOldLocked(s *segment, index uint64) bool {
-	return max(s.header.hardState.Commit, s.header.mark.Index) < index || s.header.number <= l.lostUpTo
+	return s.oldFrom() <= index || s.header.number <= l.lostUpTo
 }
+
+// oldFrom returns the lowest index for which the segment is old.
+func (s *segment) oldFrom() uint64 { return max(s.header.hardState.Commit, s.header.mark.Index) + 1 }
 
 // Old describes the segments that may have entries up to an index.
 type Old struct {

@@ -39,6 +39,7 @@ func (l *Log) flush() error {
 	l.durable = g.hardState
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.tail().syncedBytes = l.end.offset
 	for _, c := range g.changes {
 		if err := l.index.apply(c, place); err != nil {
 			return err
@@ -171,6 +172,7 @@ func (l *Log) roll(need int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.tail().syncedBytes = l.end.offset
 	l.segments = append(l.segments, next)
 	l.end.offset = blockBytes
 	l.end.preparedBytes, l.end.durableBytes = prepared, prepared

@@ -95,7 +95,7 @@ func (o Options) withDefaults() Options {
 func roundUp(n int64) int64 { return (n + blockBytes - 1) / blockBytes * blockBytes }
 
 // Log is an open log. Append, Mark, Sync, Release, RollIfOld, DropLost, NoteEnd, ClearCut and Close must be
-// called from one goroutine, the writer. Entries, Term, Bounds and Old can be called from any goroutine.
+// called from one goroutine, the writer. Entries, Check, Term, Bounds and Old can be called from any goroutine.
 type Log struct {
 	// Written counts the bytes of all batches written since the log was opened. Any goroutine can read it.
 	Written atomic.Uint64
