@@ -30,7 +30,7 @@ type serverAnswer struct {
 func (f *Follower) askServer(ctx context.Context, s *listedServer) serverAnswer {
 	a := serverAnswer{address: s.clientAddress()}
 	a.text, a.err = f.ask(ctx, a.address)
-	a.isOkapi = isFromOkapi(a.text)
+	a.isOkapi = strings.Contains(a.text, "okapi")
 	zxid, _ := zxidIn(a.text)
 	isStandalone := strings.Contains(a.text, "\nMode: standalone")
 	isUnrelated := isStandalone && zxid>>32 == 0 && s.clients == "" // The port is only a guess.
@@ -39,9 +39,6 @@ func (f *Follower) askServer(ctx context.Context, s *listedServer) serverAnswer 
 	}
 	return a
 }
-
-// isFromOkapi reports whether okapi has given an answer to srvr.
-func isFromOkapi(answer string) bool { return strings.Contains(answer, "okapi") }
 
 // zxidIn returns the last zxid in a server's answer to srvr.
 func zxidIn(answer string) (zxid int64, known bool) {

@@ -50,29 +50,6 @@ func (s *source) leadWith(servers string) {
 	synctest.Wait()
 }
 
-// A server line without a client port can lead to okapi's own port. Its clients are not those of the ZooKeeper.
-func TestOwnClientsAreNotCounted(t *testing.T) {
-	following(t, func(t *testing.T, a *followtest.Member, _ *Follower, s *source) {
-		s.leadWith("server.1=zoo1:2888:3888\nserver.3=zoo3:2888:3888;zoo3:2182")
-		counter := New(withRecords(Options{Member: a, Dial: func(_ context.Context, address string) (net.Conn, error) {
-			answer := "Zookeeper version: 3.9.4-okapi\nConnections: 8\nMode: leader"
-			if address == "zoo3:2182" {
-				answer = "Zookeeper version: 3.9.3\nConnections: 1\nMode: leader"
-			}
-			here, there := net.Pipe()
-			go func() {
-				defer there.Close()
-				_, _ = there.Read(make([]byte, 8))
-				_, _ = there.Write([]byte(answer))
-			}()
-			return here, nil
-		}}))
-		if n, err := counter.CountClients(t.Context()); err == nil || !strings.Contains(err.Error(), "okapi answers") {
-			t.Errorf("there are %d clients: %v; want an error that says who has the port", n, err)
-		}
-	})
-}
-
 // The leader names itself 0.0.0.0. Its clients are counted where okapi is connected, and only if it answers there.
 func TestWildcardInOwnLine(t *testing.T) {
 	following(t, func(t *testing.T, a *followtest.Member, f *Follower, s *source) {

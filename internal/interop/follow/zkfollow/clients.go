@@ -78,9 +78,6 @@ func clientsIn(answer string, err error) (n int, _ error) {
 	if err != nil {
 		return 0, err
 	}
-	if isFromOkapi(answer) {
-		return 0, errors.New("okapi answers at that port, not the ZooKeeper")
-	}
 	_, after, found := strings.Cut(answer, "\nConnections: ")
 	if !found {
 		return 0, errors.New("its answer to srvr has no count")

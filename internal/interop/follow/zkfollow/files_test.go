@@ -158,10 +158,6 @@ func TestFollowFiles(t *testing.T) {
 			if _, err := f.CountClients(s.t.Context()); err == nil {
 				t.Error("okapi knows how many clients there are, and the ZooKeeper does not tell")
 			}
-			s.answer.Store("Zookeeper version: 3.9.4-okapi\nConnections: 3\n")
-			if n, err := f.CountClients(s.t.Context()); err == nil {
-				t.Errorf("okapi has the port, and counts %d of its own clients as the ZooKeeper's", n)
-			}
 			s.answer.Store("")
 			s.log(8, created(9, "/i"))
 			if err := f.Cutover.Do(s.t.Context(), follow.Finish, nil); err != nil {
