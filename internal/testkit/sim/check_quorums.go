@@ -14,6 +14,8 @@ import (
 type quorums struct {
 	world *World
 	confs []confAt // in the order of their entries
+	// changed is when the first member applied the last of them.
+	changed int64
 }
 
 // confAt is raft's configuration since an entry.
@@ -32,7 +34,7 @@ func (q *quorums) configured(index uint64, conf *raftpb.ConfState) {
 		if last >= 0 && !overlap(q.confs[last].conf, conf) {
 			q.world.fail("a quorum of %v need not meet one of %v, which follows it at entry %d", q.confs[last].conf, conf, index)
 		}
-		q.confs = append(q.confs, confAt{index, conf})
+		q.confs, q.changed = append(q.confs, confAt{index, conf}), q.world.now
 	}
 }
 
@@ -51,9 +53,9 @@ func (q *quorums) vote(n *node, members state.Membership) {
 
 // settled checks that no member is still in a joint configuration. Only a leader can leave one. On slow links,
 // elections may fail a few times because votes are split. Then settled waits for the next election and for the leader
-// to finish the change.
+// to finish the change. It also waits if an operator has just begun one.
 func (q *quorums) settled() {
-	if q.world.leader() == nil || q.world.now < q.world.check.leaders.elected+2*second {
+	if q.world.leader() == nil || q.world.now < max(q.world.check.leaders.elected, q.changed)+2*second {
 		q.world.after(quietTime/2, q.settled)
 		return
 	}
