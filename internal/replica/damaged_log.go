@@ -29,14 +29,15 @@ func (l watchedLog) Scan(lo, hi uint64, fn func([]*raftpb.Entry) error) error {
 	return l.r.eraser.noteDamage(l.Log.Scan(lo, hi, fn))
 }
 
-// noteDamage has the log dropped up to the entry that a read has found damaged. Later segments stay, because the
+// noteDamage has the log dropped up to the segment that a read has found damaged. Later segments stay, because the
 // backups may still need them. It returns the error for the reader.
 func (e *eraser) noteDamage(err error) error {
 	damage, is := errors.AsType[*wal.CorruptError](err)
 	if !is || damage.Entry > e.r.store.Applied() { // No snapshot can replace an unapplied entry.
 		return err
 	}
-	if err = describeDamage(damage); e.raiseDamaged(damage.Entry) {
+	e.r.opts.Disk.Log.NoteDamage(damage)
+	if err = describeDamage(damage); !e.needsCheck.Swap(true) {
 		e.r.opts.Logger.Error(logIsDamaged, "error", err)
 	}
 	return err
@@ -49,27 +50,20 @@ func describeDamage(damage *wal.CorruptError) error {
 	return fmt.Errorf("log %s is damaged at offset %d: %s; check the disk", damage.File, damage.Offset, damage.Reason)
 }
 
-// raiseDamaged notes damage up to an index, and reports whether none was known.
-func (e *eraser) raiseDamaged(index uint64) (isFirst bool) {
-	for {
-		if known := e.damaged.Load(); e.damaged.CompareAndSwap(known, max(known, index)) {
-			return known == 0
-		}
+// replaceBadSegments does the next step for lost and damaged segments.
+func (e *eraser) replaceBadSegments(ctx context.Context) {
+	if e.hasBadSegments() && e.dropSegments(ctx, 0) && e.needsCheck.Load() && e.checkLog(ctx) {
+		e.needsCheck.Store(false)
+		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", e.base.Load())
 	}
 }
 
-// replaceDamage does the next step for a damaged log. In the end it checks the segments that are left, because a disk
-// that has damaged one may have damaged more.
-func (e *eraser) replaceDamage(ctx context.Context) {
-	damaged := e.damaged.Load()
-	if damaged == 0 || !e.dropSegments(ctx, damaged) {
-		return
-	}
+// checkLog looks for more damage, and notes it. A disk that has damaged one segment may have damaged more.
+func (e *eraser) checkLog(ctx context.Context) (isIntact bool) {
 	err := e.r.opts.Disk.Log.Check(ctx)
 	if damage, is := errors.AsType[*wal.CorruptError](err); is {
-		e.raiseDamaged(damage.Entry)
+		e.r.opts.Disk.Log.NoteDamage(damage)
 		e.r.opts.Logger.Error(logIsDamaged, "error", describeDamage(damage))
-	} else if err == nil && e.damaged.CompareAndSwap(damaged, 0) {
-		e.r.opts.Logger.Info("the damaged part of the log is replaced by a snapshot", "index", damaged)
 	}
+	return err == nil
 }

@@ -62,24 +62,27 @@ func (r *Replica) snapshotFS() vfs.FS {
 }
 
 // closeLog closes the log at an intended stop, and at any end of a last copy. That is the last chance to replace
-// deleted files. The writer and the snapshotter must have ended.
+// deleted or damaged files. The writer and the snapshotter must have ended.
 func (r *Replica) closeLog() error {
 	disk := r.opts.Disk
 	var errDrop error
 	_, errDir := disk.FS.Stat(disk.Dir)
 	isDiscarded := r.opts.IsTemporary && errors.Is(errDir, fs.ErrNotExist)
-	isDamaged := !isDiscarded && r.CheckFiles() && (r.lacksSnapshot.Load() || r.lacksOther.Load() || disk.Log.HasLost())
+	if !isDiscarded && r.eraser.needsCheck.Load() {
+		r.eraser.checkLog(context.Background())
+	}
+	isDamaged := !isDiscarded && r.CheckFiles()
 	if isDamaged { // The log takes no more writes, so it needs almost no space.
 		r.snapshots.writeTo(context.Background(), vfs.WithReserve(disk.FS, r.opts.DiskReserve/64))
 	}
-	if isDamaged && disk.Log.HasLost() {
-		errDrop = disk.Log.DropLost(wal.Mark(r.store.Saved().Position))
+	if isDamaged && disk.Log.HasBad() {
+		errDrop = disk.Log.DropBad(wal.Mark(r.store.Saved().Position))
 	}
 	if err := disk.Log.NoteEnd(); err != nil { // it matters only together with a second fault
 		r.opts.Logger.Warn("the end of the log could not be recorded", "error", err)
 	}
-	hasLost, errClose := disk.Log.HasLost(), disk.Log.Close()
-	if _, lacks := r.missingSnapshot(); isDamaged && (lacks || hasLost || r.lacksOther.Load()) {
+	hasBad, errClose := disk.Log.HasBad(), disk.Log.Close()
+	if _, lacks := r.missingSnapshot(); isDamaged && (lacks || hasBad || r.lacksOther.Load()) {
 		return errors.Join(r.leaveSnapshot(), errDrop, errClose)
 	}
 	return errClose

@@ -37,20 +37,25 @@ func TestDeletedFilesUnderEvents(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := newDeletionRun(t, seed, 1+seed%2*2)
-				defer d.found()()
-				d.heal()
-				for range 25 {
-					d.event()
-					d.pass(time.Duration(d.random.IntN(4)*d.random.IntN(4)) * 70 * time.Millisecond)
-				}
-				d.heal()
-				for id := uint64(1); id <= d.founders; id++ {
-					d.maybeKill(id)
-				}
-				d.heal()
+				d.run(d.event)
 			})
 		})
 	}
+}
+
+// run lets 25 events happen to a new cluster. Then each member must survive a kill.
+func (d *deletionRun) run(event func()) {
+	defer d.found()()
+	d.heal()
+	for range 25 {
+		event()
+		d.pass(time.Duration(d.random.IntN(4)*d.random.IntN(4)) * 70 * time.Millisecond)
+	}
+	d.heal()
+	for id := uint64(1); id <= d.founders; id++ {
+		d.maybeKill(id)
+	}
+	d.heal()
 }
 
 // The wal directory is gone, so the log cannot create its next segment. Sessions still need entries.

@@ -39,8 +39,8 @@ type eraser struct {
 	base atomic.Uint64
 	// erased is the end of the history for which no file is left.
 	erased atomic.Uint64
-	// damaged is an index up to which the log has a damaged entry, or 0. Steps 1 to 3 remove that too.
-	damaged atomic.Uint64
+	// needsCheck says that a read has found damage in the log. Steps 1 to 3 remove that too, and a check follows.
+	needsCheck atomic.Bool
 	// surplus is an index up to which the diskMonitor wants to drop the log, or 0. It needs steps 1 and 2.
 	surplus atomic.Uint64
 	// busy says that files were found, and failed that one could not be removed. They belong to the snapshotter.
@@ -62,7 +62,7 @@ func (r *Replica) HasDamagedLog() bool {
 }
 
 // hasBadSegments reports whether the log has a damaged or lost segment.
-func (e *eraser) hasBadSegments() bool { return e.damaged.Load() != 0 || e.r.opts.Disk.Log.HasLost() }
+func (e *eraser) hasBadSegments() bool { return e.needsCheck.Load() || e.r.opts.Disk.Log.HasBad() }
 
 // archiveIsOld reports whether the archive, or the log that it gets next, may have a forgotten value.
 func (e *eraser) archiveIsOld() bool {
@@ -81,10 +81,7 @@ func (e *eraser) maybeBegin() {
 
 // step does the next step. Only the snapshotter calls it.
 func (e *eraser) step(ctx context.Context) {
-	e.replaceDamage(ctx)
-	if e.r.opts.Disk.Log.HasLost() {
-		e.dropSegments(ctx, 0)
-	}
+	e.replaceBadSegments(ctx)
 	if surplus := e.surplus.Load(); surplus != 0 && e.coverSegments(ctx, surplus) {
 		e.surplus.Store(0)
 	}

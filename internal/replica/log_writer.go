@@ -61,7 +61,7 @@ func (r *Replica) runWriter(ctx context.Context) error {
 		if err := r.write(jobs); err != nil {
 			return err
 		}
-		if err := r.opts.Disk.Log.RollIfOld(max(r.store.HistoryEnd(), r.eraser.damaged.Load(), r.eraser.surplus.Load())); err != nil {
+		if err := r.opts.Disk.Log.RollIfOld(max(r.store.HistoryEnd(), r.eraser.surplus.Load())); err != nil {
 			return err
 		}
 		if !isIdle {

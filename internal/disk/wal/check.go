@@ -2,11 +2,21 @@ package wal
 
 import (
 	"context"
+	"path"
 	"slices"
 )
 
 // checkChunkBytes is how much Check reads at once.
 const checkChunkBytes = 1 << 20
+
+// NoteDamage makes the segment of a read error old, so that the owner replaces it like a lost one. Any goroutine can
+// call it.
+func (l *Log) NoteDamage(damage *CorruptError) {
+	number, _ := parseSegmentName(path.Base(damage.File)) // Reads fail only in segments.
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.damagedUpTo = max(l.damagedUpTo, number)
+}
 
 // Check reads all that the log has synced, also the headers and the batches without entries. The error is a
 // *CorruptError for the newest damaged segment, or that of ctx. Any goroutine can call it.
@@ -26,7 +36,6 @@ func (l *Log) Check(ctx context.Context) error {
 				return err
 			}
 			if damage := x.segment.checkSectors(offset, buffer[:min(checkChunkBytes, x.batchBytes-offset)]); damage != nil {
-				damage.Entry = x.segment.oldFrom()
 				return damage
 			}
 		}

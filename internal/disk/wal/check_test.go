@@ -24,8 +24,11 @@ func TestCheck(t *testing.T) {
 		for offset := int64(0); offset < int64(written); offset += 512 {
 			must(t, m.FlipBit(name, offset*8))
 			damage, is := errors.AsType[*wal.CorruptError](l.Check(t.Context()))
-			if !is || damage.File != name || damage.Offset != offset || l.Old(damage.Entry).Segments != n+1 {
+			if !is || damage.File != name || damage.Offset != offset {
 				t.Fatalf("damage in %s at %d: Check finds %#v", name, offset, damage)
+			}
+			if l.NoteDamage(damage); l.Old(0).Segments != n+1 {
+				t.Fatalf("damage in %s at %d: %d segments are old, want %d", name, offset, l.Old(0).Segments, n+1)
 			}
 			must(t, m.FlipBit(name, offset*8))
 		}

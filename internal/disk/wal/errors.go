@@ -19,8 +19,7 @@ type CorruptError struct {
 	// File is the path of the damaged or missing file. Offset is the first byte in it that cannot be trusted.
 	File   string
 	Offset int64
-	// Entry is the first one that Entries or Scan could not read. From Check, it is an index for which Old counts the
-	// damaged segment. It is 0 for other readers.
+	// Entry is the first one that Entries or Scan could not read. It is 0 for other readers.
 	Entry uint64
 	// Reason says what was found.
 	Reason string

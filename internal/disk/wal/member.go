@@ -19,7 +19,7 @@ type Member interface {
 // mayStay reports whether the log goes on in its segment after an error of roll.
 func (l *Log) mayStay(err error) bool {
 	_, isUnchanged := errors.AsType[createError](err)
-	return isUnchanged && (l.HasLost() || l.Member != nil && l.Member.LacksFiles())
+	return isUnchanged && (l.HasBad() || l.Member != nil && l.Member.LacksFiles())
 }
 
 // mayRepeat reports whether the log writes zeros again after an error. It waits before it says so.

@@ -74,16 +74,16 @@ func (l *Log) RemoveStrays() {
 	}
 }
 
-// HasLost reports whether the log still needs a lost segment. Any goroutine can call it.
-func (l *Log) HasLost() bool {
+// HasBad reports whether the log still needs a lost or damaged segment. Any goroutine can call it.
+func (l *Log) HasBad() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.segments) > 0 && l.segments[0].header.number <= l.lostUpTo
+	return len(l.segments) > 0 && l.isOldLocked(l.segments[0], 0)
 }
 
-// DropLost drops the lost segments before Close, if there is space. The snapshot of the mark must be durable. The
-// entries behind it are written again, if they fit one batch: a crash between two would cut the log.
-func (l *Log) DropLost(m Mark) error {
+// DropBad drops the lost and damaged segments before Close, if there is space. The snapshot of the mark must be
+// durable. The entries behind it are written again, if they fit one batch: a crash between two would cut the log.
+func (l *Log) DropBad(m Mark) error {
 	if err := l.RollIfOld(0); err != nil || l.Old(0).Open {
 		return err
 	}
@@ -96,7 +96,7 @@ func (l *Log) DropLost(m Mark) error {
 	if err := l.rewriteEnd(); err != nil {
 		return err
 	}
-	for deleted := true; deleted && l.HasLost(); {
+	for deleted := true; deleted && l.HasBad(); {
 		var err error
 		if deleted, err = l.Release(m.Index); err != nil {
 			return err

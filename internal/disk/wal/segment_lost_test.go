@@ -24,7 +24,7 @@ func lostLog(t *testing.T, pick func(all []string) []string) (*vfs.Mem, *wal.Log
 		must(t, m.Remove(name))
 	}
 	must(t, errors.Join(m.SyncDir(dir), l.NoteEnd()))
-	if first, second := l.FindLost(), l.FindLost(); first != lost[len(lost)-1] || second != "" || !l.HasLost() {
+	if first, second := l.FindLost(), l.FindLost(); first != lost[len(lost)-1] || second != "" || !l.HasBad() {
 		t.Fatalf("found %q, and then %q", first, second)
 	}
 	return m, l
@@ -32,7 +32,7 @@ func lostLog(t *testing.T, pick func(all []string) []string) (*vfs.Mem, *wal.Log
 
 // Whichever operation fails while lost segments are dropped, the log never opens without its vote or an entry behind
 // the snapshot. If they are dropped, it opens.
-func TestEveryFaultOfDropLost(t *testing.T) {
+func TestEveryFaultOfDropBad(t *testing.T) {
 	mark, options := wal.Mark{Index: 17, Term: 1}, small()
 	options.Covered = mark.Index
 	for _, pick := range []func([]string) []string{
@@ -42,8 +42,8 @@ func TestEveryFaultOfDropLost(t *testing.T) {
 	} {
 		m, l := lostLog(t, pick)
 		m.SetFaults(vfs.Faults{})
-		if err := l.DropLost(mark); err != nil || l.HasLost() {
-			t.Fatalf("without a fault: %v, and HasLost is %t", err, l.HasLost())
+		if err := l.DropBad(mark); err != nil || l.HasBad() {
+			t.Fatalf("without a fault: %v, and HasBad is %t", err, l.HasBad())
 		}
 		all := []vfs.Faults{{}}
 		for n := 1; n <= m.Counts().Changes; n++ {
@@ -52,9 +52,9 @@ func TestEveryFaultOfDropLost(t *testing.T) {
 		for _, faults := range all {
 			m, l := lostLog(t, pick)
 			m.SetFaults(faults)
-			failed := l.DropLost(mark)
+			failed := l.DropBad(mark)
 			again, found, err := wal.Open(m.Clone(vfs.Survival{Percent: 0}), dir, owner(), options)
-			if _, isRefused := errors.AsType[*wal.CorruptError](err); isRefused && (failed != nil || l.HasLost()) {
+			if _, isRefused := errors.AsType[*wal.CorruptError](err); isRefused && (failed != nil || l.HasBad()) {
 				continue
 			}
 			must(t, err)
@@ -80,7 +80,7 @@ func TestLostSegmentPutBack(t *testing.T) {
 	if l.FindLost() != name {
 		t.Fatal("another file passes for the segment")
 	}
-	must(t, l.DropLost(wal.Mark{Index: 1, Term: 1}))
+	must(t, l.DropBad(wal.Mark{Index: 1, Term: 1}))
 	appendSync(t, l, wal.HardState{Term: 1}, span(2, 2, 1))
 	must(t, errors.Join(l.Close(), os.Remove(name), os.Rename(moved, name)))
 	l, _, err = wal.Open(vfs.OS(), folder, owner(), small())
@@ -102,13 +102,13 @@ func TestLostDirectoryReturns(t *testing.T) {
 	must(t, l.RollIfOld(0))
 	appendSync(t, l, wal.HardState{Term: 1}, span(1, 1, 1))
 	must(t, os.Rename(folder+".moved", folder))
-	if l.FindLost(); name == "" || l.HasLost() {
-		t.Fatalf("it has found %q, and HasLost is %t", name, l.HasLost())
+	if l.FindLost(); name == "" || l.HasBad() {
+		t.Fatalf("it has found %q, and HasBad is %t", name, l.HasBad())
 	}
 
 	must(t, os.Rename(name, name+".moved"))
 	l.FindLost()
-	must(t, errors.Join(l.DropLost(wal.Mark{Index: 1, Term: 1}), os.Rename(name+".moved", name)))
+	must(t, errors.Join(l.DropBad(wal.Mark{Index: 1, Term: 1}), os.Rename(name+".moved", name)))
 	l.RemoveStrays()
 	if left, _ := filepath.Glob(filepath.Join(folder, "*.wal")); len(left) != 1 || left[0] == name {
 		t.Errorf("the segments are %q", left)

@@ -10,14 +10,11 @@ import (
 // index, also with ones that were overwritten. Such a segment is old. The one that is being written cannot be deleted,
 // so it is ended first.
 
-// isOldLocked returns whether a segment is lost, or began before the log knew that an entry is committed. Later
-// segments have only entries above it.
+// isOldLocked returns whether a segment began before the log knew that an entry is committed. Later segments have only
+// entries above it. A lost or damaged segment is old for every index, and so are those before it.
 func (l *Log) isOldLocked(s *segment, index uint64) bool {
-	return s.oldFrom() <= index || s.header.number <= l.lostUpTo
+	return max(s.header.hardState.Commit, s.header.mark.Index) < index || s.header.number <= max(l.lostUpTo, l.damagedUpTo)
 }
-
-// oldFrom returns the lowest index for which the segment is old.
-func (s *segment) oldFrom() uint64 { return max(s.header.hardState.Commit, s.header.mark.Index) + 1 }
 
 // Old describes the segments that may have entries up to an index.
 type Old struct {

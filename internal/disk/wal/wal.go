@@ -94,7 +94,7 @@ func (o Options) withDefaults() Options {
 // roundUp returns n rounded up to whole blocks.
 func roundUp(n int64) int64 { return (n + blockBytes - 1) / blockBytes * blockBytes }
 
-// Log is an open log. Append, Mark, Sync, Release, RollIfOld, DropLost, NoteEnd, ClearCut and Close must be
+// Log is an open log. Append, Mark, Sync, Release, RollIfOld, DropBad, NoteEnd, ClearCut and Close must be
 // called from one goroutine, the writer. Entries, Check, Term, Bounds and Old can be called from any goroutine.
 type Log struct {
 	// Written counts the bytes of all batches written since the log was opened. Any goroutine can read it.
@@ -128,6 +128,8 @@ type Log struct {
 	// lostUpTo is the number of the newest lost segment, or 0. hadLost says that there ever was one. mu guards both.
 	lostUpTo uint64
 	hadLost  bool
+	// damagedUpTo is the number of the newest segment that was given to NoteDamage, or 0. mu guards it.
+	damagedUpTo uint64
 }
 
 // position is the end of the log in its last segment.
