@@ -34,3 +34,16 @@ func TestFirstStartFails(t *testing.T) {
 		}
 	})
 }
+
+// Members with different tokens never agree. The log must not advise starting members that run.
+func TestDifferentTokensAreNamed(t *testing.T) {
+	simulate(t, func(t *testing.T) {
+		a, b := seek(t, "n1", "127.0.0.1"), seek(t, "n2", "127.0.0.1")
+		list := "initial-cluster=n1=http://" + a.peer + ",n2=http://" + b.peer
+		a.start(t, list, "initial-cluster-token=blue")
+		defer a.stop() //nolint:errcheck // Its start is canceled.
+		b.start(t, list, "initial-cluster-token=green")
+		defer b.stop() //nolint:errcheck // Its start is canceled.
+		a.log.Wait(t, `--initial-cluster-token" members=n2`)
+	})
+}

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -209,18 +210,34 @@ func (j *joiner) found(ctx context.Context, others []config.Member, all []Answer
 	default:
 		done, err = j.runRound(ctx, others, all)
 		if !done && err == nil && time.Since(j.agreeingSince) > agreementLogDelay {
-			waits := "it bootstraps a new cluster as soon as a majority of --initial-cluster has agreed on that, " +
-				"or joins the one that others have bootstrapped; start the other members"
-			if j.restored {
-				waits = restoredWaits
-			}
-			next := decision{waitsFor: j.cfg.RenameFlags(waits)}
-			j.explainDifferent(&next)
-			j.announceWait(&next)
+			j.announceWait(j.explainDisagreement(all))
 		}
 		return done, err
 	}
 	return true, nil
+}
+
+// explainDisagreement returns the log line of a founder that lacks a majority for its cluster.
+func (j *joiner) explainDisagreement(all []Answer) *decision {
+	var differing []string
+	for i := range all {
+		if id := all[i].Acceptor().Derived; id != 0 && id != j.founding.ClusterID {
+			differing = append(differing, all[i].From)
+		}
+	}
+	const condition = "it bootstraps a new cluster as soon as a majority of --initial-cluster has agreed on that, " +
+		"or joins the one that others have bootstrapped; "
+	next := &decision{waitsFor: condition + "start the other members"}
+	switch {
+	case j.restored:
+		next.waitsFor = restoredWaits
+	case len(differing) > 0:
+		next.waitsFor = condition + "other members run with different settings: give all the same --initial-cluster and --initial-cluster-token"
+		next.details = []any{"members", strings.Join(slices.Compact(differing), ",")}
+	}
+	next.waitsFor = j.cfg.RenameFlags(next.waitsFor)
+	j.explainDifferent(next)
+	return next
 }
 
 // roundPause returns the time until the next round of the agreement. Founders that propose at the same moment disturb
