@@ -86,8 +86,9 @@ func oldMembers(ctx context.Context, data Data, level uint64) *problemError {
 		case <-poll.C:
 		case <-ctx.Done():
 			return &problemError{http.StatusConflict, Problem{
-				Code:  "old-members",
-				Error: "it is not known yet whether all members run a release that can do this: start the members that are down, and upgrade the old ones",
+				Code: "old-members",
+				Error: fmt.Sprintf("this needs feature level %d, and it is not known yet whether all members support it: "+
+					"start the members that are down, and upgrade the old ones", level),
 			}}
 		}
 	}

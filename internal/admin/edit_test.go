@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -107,7 +108,7 @@ func TestEditAnswers(t *testing.T) {
 func TestEditWithOldMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := withItems(t)
-		if status, body := s.send(t, "POST", "edit", `{"items":[{"name":"key:foo"}]}`); status != http.StatusConflict || !strings.Contains(body, "start the members that are down") {
+		if status, body := s.send(t, "POST", "edit", `{"items":[{"name":"key:foo"}]}`); status != http.StatusConflict || !strings.Contains(body, fmt.Sprint("needs feature level ", command.LevelEdits)) {
 			t.Errorf("status %d, %s", status, body)
 		}
 	})
