@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 )
 
 // zkQuickDial is how long a server may take if there are others to try. So a server that hangs costs little time.
@@ -92,7 +94,7 @@ func whyNoSession(ctx context.Context, s Server) error {
 	switch answer, err := askWord(ctx, s, "srvr"); {
 	case strings.HasPrefix(answer, zkNotServing):
 		return errNotServing
-	case isOkapi(answer):
+	case zkclient.IsOkapi(answer):
 		return errors.New("this okapi is at a connection limit, is behind the other servers, or has full disks while it follows: " +
 			"run okapi status at its client URL")
 	case strings.HasPrefix(answer, "Zookeeper version"):

@@ -9,6 +9,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/remote"
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 	"github.com/okapi-kv/okapi/internal/zk/jute"
 )
 
@@ -128,7 +129,7 @@ func refusedChange(code jute.ErrorCode, item int) state.Result {
 // ZooKeeper's protocol has no code for them.
 func (x *zkExchange) refuseEdit(ctx context.Context, r state.Result, e *command.Edit) error {
 	if r.Code == state.QuotaExceeded {
-		if answer, _ := askWord(ctx, x.conn.server, "srvr"); isOkapi(answer) { // Without an answer, it counts as a ZooKeeper.
+		if answer, _ := askWord(ctx, x.conn.server, "srvr"); zkclient.IsOkapi(answer) { // Without an answer, it counts as a ZooKeeper.
 			return admin.RefuseQuotaOrDisk(r, e)
 		}
 	}

@@ -33,12 +33,6 @@ func askWord(ctx context.Context, s Server, word string) (string, error) {
 	return zkclient.Word(patient, word, zkclient.NoLimit)
 }
 
-// isOkapi reports whether an answer to srvr is from okapi's own ZooKeeper port.
-func isOkapi(answer string) bool {
-	version, _, _ := strings.Cut(answer, "\n")
-	return strings.HasPrefix(version, "Zookeeper version") && strings.Contains(version, "okapi")
-}
-
 // zkNotServing begins the answer to most words of a server without a majority.
 const zkNotServing = "This ZooKeeper instance is not currently serving requests"
 

@@ -35,3 +35,9 @@ func Word(conn io.ReadWriter, word string, limit int64) (string, error) {
 	_, err := io.Copy(&answer, io.LimitReader(conn, limit))
 	return answer.String(), err
 }
+
+// IsOkapi reports whether an answer to srvr is from okapi's own ZooKeeper port.
+func IsOkapi(answer string) bool {
+	version, _, _ := strings.Cut(answer, "\n")
+	return strings.HasPrefix(version, "Zookeeper version") && strings.Contains(version, "okapi")
+}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 	"github.com/okapi-kv/okapi/internal/support/parallel"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -30,7 +31,7 @@ type serverAnswer struct {
 func (f *Follower) askServer(ctx context.Context, s *listedServer) serverAnswer {
 	a := serverAnswer{address: s.clientAddress()}
 	a.text, a.err = f.ask(ctx, a.address)
-	a.isOkapi = strings.Contains(a.text, "okapi")
+	a.isOkapi = zkclient.IsOkapi(a.text)
 	zxid, _ := zxidIn(a.text)
 	isStandalone := strings.Contains(a.text, "\nMode: standalone")
 	isUnrelated := isStandalone && zxid>>32 == 0 && s.clients == "" // The port is only a guess.

@@ -14,6 +14,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
+	"github.com/okapi-kv/okapi/internal/interop/zkclient"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -117,7 +118,7 @@ func (f *Follower) askSingle(ctx context.Context, where *folders) (answer string
 		}
 		answer, err = f.ask(ctx, where.clients)
 	}
-	isZooKeeper := err == nil && !strings.Contains(answer, "okapi") // okapi may have the port now.
+	isZooKeeper := err == nil && !zkclient.IsOkapi(answer) // okapi may have the port now.
 	if isZooKeeper {
 		f.notePeers(ctx, answer)
 	}
@@ -299,7 +300,7 @@ func (w *folders) runsAgain(ctx context.Context, f *Follower) (server string, si
 	zxid, known := zxidIn(answer)
 	own := int64(0)
 	f.o.Member.Read(func(v state.View) { own = v.Zxid() })
-	if !known || strings.Contains(answer, "\nMode: observer") || strings.Contains(answer, "okapi") || zxid>>32 >= own>>32 && hasPeers(answer) {
+	if !known || strings.Contains(answer, "\nMode: observer") || zkclient.IsOkapi(answer) || zxid>>32 >= own>>32 && hasPeers(answer) {
 		return "", 0
 	}
 	return w.clients, zxid
