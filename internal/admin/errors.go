@@ -270,7 +270,7 @@ func editWithoutResult(err error) *problemError {
 	case errors.Is(err, ErrEtcdRejected) && !o.MayHaveTakenEffect():
 		return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: "nothing was changed: " + err.Error()}}
 	case o == command.DiskFull:
-		return &problemError{http.StatusInsufficientStorage, Problem{Code: "disk-full", Error: "nothing was changed: the disks of the cluster are full"}}
+		return &problemError{http.StatusInsufficientStorage, Problem{Code: codeDiskFull, Error: "nothing was changed: the disks of the cluster are full"}}
 	case o.MayHaveTakenEffect():
 		return &problemError{http.StatusServiceUnavailable, Problem{
 			Code:  api.CodeUnknownOutcome,
@@ -280,7 +280,10 @@ func editWithoutResult(err error) *problemError {
 	return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: fmt.Sprintf("nothing was changed: %v; try again", err)}}
 }
 
-const codeReadOnly = "read-only"
+const (
+	codeReadOnly = "read-only"
+	codeDiskFull = "disk-full"
+)
 
 // isReadOnly reports whether a follower has refused to forward a write. Such an error wraps the outcome.
 func isReadOnly(err error) bool {

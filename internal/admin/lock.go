@@ -94,6 +94,8 @@ func (t *lockRequest) refusalCode(err error) string {
 		return api.CodeTooLarge
 	case t.Begin && isReadOnly(err): // A holder tries for its whole TTL.
 		return codeReadOnly
+	case t.Begin && o == command.DiskFull:
+		return codeDiskFull
 	}
 	return ""
 }

@@ -180,6 +180,8 @@ func TestLockThatIsRefused(t *testing.T) {
 		{name: node, kind: command.KindOpenSession, err: command.TooMany, want: "too-many"},
 		{name: node, kind: command.KindOpenSession, code: state.NoSpace, want: "no-space"},
 		{name: key, kind: command.KindLeaseGrant, err: command.TooMany, want: "too-many"},
+		{name: key, kind: command.KindLeaseGrant, err: command.DiskFull, want: "disk-full"},
+		{name: node, kind: command.KindCreate, err: command.DiskFull, want: "disk-full"},
 		{name: node, kind: command.KindCreate, err: command.TooLarge, want: "too-large"},
 		{name: node, kind: command.KindCreate, err: command.TimedOut, want: "timeout"},
 		{name: node, kind: command.KindCreate, code: state.QuotaExceeded, want: "quota-exceeded"},
