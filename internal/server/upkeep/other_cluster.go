@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/server/join"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 )
@@ -28,7 +29,7 @@ func (m *Member) warnOtherCluster(members state.Membership, ask func(others []co
 		return
 	}
 	answers := ask(others)
-	if m.Config.ByName() && !slices.ContainsFunc(answers, join.HasOtherData) {
+	if m.Config.ByName() && !slices.ContainsFunc(answers, hasClientData) {
 		return // The others join as soon as they start: see runPlan.
 	}
 	advice, details := adviseOtherCluster(others, answers)
@@ -39,7 +40,7 @@ func (m *Member) warnOtherCluster(members state.Membership, ask func(others []co
 // adviseOtherCluster returns the advice for a member with data whose flags name only members of another cluster, or of
 // none. The answers say whether these have data, because this member may have the only data.
 func adviseOtherCluster(others []config.Member, answers []join.Answer) (advice string, details []any) {
-	if i := slices.IndexFunc(answers, join.HasOtherData); i >= 0 {
+	if i := slices.IndexFunc(answers, hasClientData); i >= 0 {
 		return "they have data too, of another cluster. Keep both. " +
 				"To join theirs, save the data of this member first (okapi snapshot save), then start it with a new --data-dir",
 			[]any{"member", answers[i].From, "data", strings.TrimPrefix(answers[i].Text, join.DataPrefix)}
@@ -57,4 +58,9 @@ func adviseOtherCluster(others []config.Member, answers []join.Answer) (advice s
 	}
 	return "they do not answer, so its data may be the only ones. Keep them. If the others are new, add them (okapi member add)",
 		[]any{"missing", strings.Join(silent, ",")}
+}
+
+// hasClientData reports whether an answer comes from a member with data, unless no client has used its cluster.
+func hasClientData(answer join.Answer) bool {
+	return join.HasOtherData(answer) && (answer.Status != transport.JoinUnknown || answer.Text != "")
 }

@@ -51,7 +51,10 @@ func TestAdviceForOtherCluster(t *testing.T) {
 	others := []config.Member{{Name: "n2", PeerURLs: []string{"http://n2:2380"}}, {Name: "n3", PeerURLs: []string{"http://n3:2380"}}}
 	empty, used := transport.JoinResponse{Status: transport.JoinFounding}, transport.JoinResponse{Status: transport.JoinUnknown, Text: join.DataPrefix + "3 keys"}
 	silent := join.Answer{From: "n2", Err: errors.New("connection refused")}
+	unused := join.Answer{From: "n2", JoinResponse: transport.JoinResponse{Status: transport.JoinUnknown}}
 	for want, answers := range map[string][]join.Answer{
+		"command okapi member add n2 --peer-urls": {unused},
+		"data 3 keys": {unused, {From: "n3", JoinResponse: used}},
 		"they have no data. Keep those of this member":         {{From: "n2", JoinResponse: empty}, {From: "n3", JoinResponse: empty}},
 		"command okapi member add n3 --peer-urls":              {silent, {From: "n3", JoinResponse: empty}},
 		"they have data too, of another cluster. Keep both":    {{From: "n2", JoinResponse: empty}, {From: "n3", JoinResponse: used}},
