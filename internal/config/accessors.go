@@ -16,7 +16,7 @@ func IsSet(c *Config, flag string) bool { return !c.isDefault(flag) }
 // IsZooKeeper reports whether the configuration is the file of a ZooKeeper server, with its list of servers.
 func (c *Config) IsZooKeeper() bool { return c.zooKeeper }
 
-// standalonePeerURL is where a standalone server listens for members: at a port that nobody knows.
+// standalonePeerURL marks a standalone server, which opens no port for members.
 const standalonePeerURL = "http://127.0.0.1:0"
 
 // IsStandalone reports whether a zoo.cfg makes this a standalone server, which other members cannot reach.

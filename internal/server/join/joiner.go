@@ -224,7 +224,7 @@ func (j *joiner) describe() string {
 // serveQuestions opens the peer port, and tells other members without data whether this one has data. The caller calls
 // stop before it opens the port itself.
 func (j *joiner) serveQuestions(ctx context.Context) (stop func(), err error) {
-	listener, err := j.network.OpenPeerPort(j.cfg.ListenPeerURLs)
+	listener, err := j.network.OpenPeerPort(&j.cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,9 @@ func ServedPorts(cfg *config.Config) (all []api.Listener) {
 		}
 	}
 	add("etcd", cfg.TrustedCAFile != "" || cfg.ClientCertAuth, cfg.ListenClientURLs...)
-	add("peers", cfg.PeerTrustedCAFile != "", cfg.ListenPeerURLs...)
+	if !cfg.IsStandalone() {
+		add("peers", cfg.PeerTrustedCAFile != "", cfg.ListenPeerURLs...)
+	}
 	// Any client has an address, and the digest scheme accepts any password.
 	schemes := cfg.ZooKeeperRequiredSchemes
 	login := len(schemes) > 0 && !slices.Contains(schemes, "digest") && !slices.Contains(schemes, "ip")

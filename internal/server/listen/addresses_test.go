@@ -1,6 +1,9 @@
 package listen
 
 import (
+	"errors"
+	"io/fs"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -28,5 +31,32 @@ func TestPortsWithoutLogin(t *testing.T) {
 	cfg.AdminServer.Everywhere = true
 	if got := ServedPorts(&cfg); !slices.Equal(got, want) {
 		t.Errorf("with all commands for other machines: %+v, want %+v", got, want)
+	}
+}
+
+// TestStandaloneHasNoPeerPort: a standalone ZooKeeper has none either, and ACLs do not apply there.
+func TestStandaloneHasNoPeerPort(t *testing.T) {
+	cfg, err := config.LoadZooKeeper("zoo.cfg", nil, func(name string) ([]byte, error) {
+		if name != "zoo.cfg" {
+			return nil, fs.ErrNotExist
+		}
+		return []byte("dataDir=" + t.TempDir() + "\nclientPort=2181\n"), nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := Network{Listen: func(_, address string) (net.Listener, error) { return nil, errors.New("it opens " + address) }}
+	l, err := n.OpenPeerPort(&cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("Accept after Close: %v", err)
+	}
+	if all := ServedPorts(&cfg); slices.ContainsFunc(all, func(l api.Listener) bool { return l.For == "peers" }) {
+		t.Errorf("it reports %+v", all)
 	}
 }

@@ -79,7 +79,7 @@ func (n Network) OpenPorts(cfg config.Config, secure *tls.Config) (p Ports, err 
 	if err := openPairs(cfg.ListenDNS, p.openDNS); err != nil {
 		return p, err
 	}
-	p.Peer, err = n.OpenPeerPort(cfg.ListenPeerURLs)
+	p.Peer, err = n.OpenPeerPort(&cfg)
 	return p, err
 }
 
@@ -96,7 +96,12 @@ func (p *Ports) openRegistries(n Network, cfg *config.Config) error {
 }
 
 // OpenPeerPort opens the ports for other members. If one fails, it returns the open ones together with the error.
-func (n Network) OpenPeerPort(urls []string) (all net.Listener, err error) {
+// A standalone server gets a listener without a port: any local user could act as a member there.
+func (n Network) OpenPeerPort(cfg *config.Config) (all net.Listener, err error) {
+	if cfg.IsStandalone() {
+		return newPortless(), nil
+	}
+	urls := cfg.ListenPeerURLs
 	for i, u := range urls {
 		if slices.Contains(urls[:i], config.OtherScheme(u)) {
 			continue // One port takes both.
