@@ -151,7 +151,7 @@ func TestNotes(t *testing.T) {
 		flags, environment string // separated by blanks
 		want               []string
 	}{
-		{"", "OKAPI_NAME= OKAPI_INITIAL_CLUSTER= OKAPI_ENABLE_GRPC_GATEWAY= HOME=/", nil},
+		{"", "OKAPI_NAME= OKAPI_INITIAL_CLUSTER= OKAPI_ENABLE_GRPC_GATEWAY= OKAPI_ROOT_PASSWORD_FILE= HOME=/", nil},
 		{"", "OKAPI_DATADIR=/d OKAPI_LISTEN_CLIENTS=a OKAPI_BUILD=1", []string{
 			"OKAPI_DATADIR: is not a setting of okapi (did you mean OKAPI_DATA_DIR?)", "OKAPI_LISTEN_CLIENTS: is not a setting of okapi (did you mean OKAPI_LISTEN_CLIENT_URLS?)",
 		}},

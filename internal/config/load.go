@@ -169,6 +169,9 @@ func misspeltVariables(environment map[string]string) (notes []Note, problems Pr
 		if !ours || known[flag] || slices.Contains(toolVariables[:], name) || serviceVariable.MatchString(name) {
 			continue
 		}
+		if strings.HasSuffix(name, "_FILE") && environment[name] == "" { // ContainerVariables has read the file.
+			continue
+		}
 		meant := suggestion(flag, known, envName)
 		switch {
 		case isAccessSetting(flag, Nearest(flag, slices.Sorted(maps.Keys(known))), environment[name]):
