@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/okapi-kv/okapi/internal/admin/api"
+	"github.com/okapi-kv/okapi/internal/cli/client"
 	"github.com/okapi-kv/okapi/internal/cli/transfer"
 )
 
@@ -56,7 +57,7 @@ func importCommand() *cobra.Command {
 		if in.keep && in.remove {
 			return errors.New("--keep-existing leaves everything that is there, and --delete removes some of it: choose one")
 		}
-		return in.run(ctx, s, args[0], c.InOrStdin())
+		return in.run(ctx, s, client.ExpandHome(args[0]), c.InOrStdin())
 	})
 }
 

@@ -216,3 +216,15 @@ func TestDeleteNeedsWholeExport(t *testing.T) {
 		t.Errorf("after both imports, the keys are\n%s", got)
 	}
 }
+
+// No shell expands a quoted ~.
+func TestImportFromHome(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	endpoint := serveMember(t)
+	putKeys(t, endpoint, "/zk/a=1")
+	for _, line := range []string{"export -r /a --to " + os.Getenv("HOME") + "/a.jsonl", "import ~/a.jsonl --to /b", "get /b"} {
+		if out, err := okapi(t, endpoint, strings.Fields(line)...); err != nil {
+			t.Fatalf("%s: %s%v", line, out, err)
+		}
+	}
+}
