@@ -293,7 +293,7 @@ func TestPromoteWaits(t *testing.T) {
 		}
 		status, _, errs = member(follower.URL, "promote", "n9", "--timeout", "500ms")
 		for _, want := range []string{
-			"waiting: n9 is unknown or has not started yet: start it, or give its id\n",
+			"waiting: n9 is unknown or has not joined yet: check that it runs, or give its id\n",
 			`okapi: n9 has not become a voter within 500ms: no member that has started has the id or name "n9"`,
 		} {
 			if status != 1 || !strings.Contains(errs, want) {

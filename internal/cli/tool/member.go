@@ -140,7 +140,7 @@ func (t *memberTool) promote() *cobra.Command {
 			case err != nil && waits != nil && ctx.Err() != nil:
 				return fmt.Errorf("%s has not become a voter within %v: %w; the last attempt may still succeed", args[0], t.timeout, waits)
 			case errors.Is(err, errNotStarted):
-				why = "is unknown or has not started yet: start it, or give its id"
+				why = "is unknown or has not joined yet: check that it runs, or give its id"
 			case errors.As(err, &p) && p.Code == "not-caught-up":
 				why = api.NotCaughtUpText(p.Missing)
 			case err != nil:
