@@ -92,7 +92,7 @@ func (r *Replica) closeLog() error {
 // be closed: only that frees the space of deleted segments.
 func (r *Replica) leaveSnapshot() error {
 	disk := r.opts.Disk
-	advice := disk.Dir + " lacks files of this member, and they cannot be replaced: keep what is left"
+	advice := disk.Dir + " lacks files of this member, or has damaged ones, and they cannot be replaced: keep what is left"
 	if r.stateGuard.isWrong() {
 		return errors.New(advice)
 	}

@@ -30,7 +30,8 @@ type CorruptError struct {
 // Error returns the file, the offset, what was found and what to do.
 func (e *CorruptError) Error() string {
 	return fmt.Sprintf("log %s is damaged at offset %d: %s; replace this member by a new one (okapi member replace); "+
-		"if this is the only member, restore a backup, or the newest file in snap/ if that is newer", e.File, e.Offset, e.Reason)
+		"if this is the only member, keep this directory, and restore a backup, or the newest file in snap/ if that is newer; "+
+		"check that file with okapi snapshot status, because it can be very old or empty", e.File, e.Offset, e.Reason)
 }
 
 // Unwrap returns the cause.
