@@ -215,7 +215,7 @@ func backupKeyCommand() *cobra.Command {
 		Short: "Print a new key for --backup-key-file",
 		Long: "key prints a new key in the format of age. Give the same file to all members. " +
 			"Keep a copy elsewhere: without it, nobody can restore the backups.",
-		Example: "  (umask 077; okapi backup key > backup.key)",
+		Example: "  (umask 077; okapi backup key >> backup.key)",
 		Args:    cobra.NoArgs,
 	}, func() (any, string, error) {
 		text, err := bucket.NewKey()

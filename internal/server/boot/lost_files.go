@@ -34,7 +34,7 @@ func requireHistory(d cluster.Directory) error {
 		if !slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, part.suffix) }) {
 			return fmt.Errorf("data directory %s has lost its %s (no file in %s): "+
 				"restore the whole directory, or replace this member by a new one (okapi member replace); a single server can also restore a backup, "+
-				"or a newer .snap file that is left in this directory",
+				"or a newer .snap file that is left in this directory; check that file with okapi snapshot status, because it can be very old or empty",
 				d.Path, part.what, folder)
 		}
 	}
