@@ -8,7 +8,7 @@ var startScenes = sceneTable{
 	"docs/operating/sizing.md": {
 		"stop-single": `packaged "$okapi"; echo okapi:x:0: >>/etc/group; mount -t tmpfs tmpfs /mnt
 			for n in 3 2; do on $n; again stop-single; done; on 1`,
-		"install-secrets": `secrets=$PWD
+		"install-secrets": `secrets=$PWD/okapi-secrets
 			for n in 3 2; do on $n; cd "$secrets/n$n"; again install-secrets; done; on 1; cd "$secrets/n1"`,
 		"start":   productionUnits,
 		"check":   `onEach await; cd "$secrets"`,
