@@ -122,7 +122,7 @@ func readZooKeeper(from config.Backup) (*state.Machine, []string, error) {
 func readEtcd(name string) (*state.Machine, []string, error) {
 	d, err := etcdfile.ReadDirectory(name, "", cluster.RandomID())
 	if errors.Is(err, etcdfile.ErrNoLog) {
-		return nil, nil, fmt.Errorf("%w: if etcd had --wal-dir, replace %s with a symbolic link to that directory. "+
+		return nil, nil, fmt.Errorf("%w: if etcd had a separate WAL directory, replace %s with a symbolic link to that directory. "+
 			"If the log is lost, restore %s with --skip-hash-check; if that etcd was killed, its last writes are missing then",
 			err, filepath.Join(name, "member", "wal"), etcdfile.Database(name))
 	}
