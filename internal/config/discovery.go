@@ -12,6 +12,18 @@ func (c *Config) DiscoveryLogin() (user, password string) {
 	return login(c.DiscoveryUser, c.DiscoveryPassword)
 }
 
+// DiscoveryFlag returns the flag by which the members of a new cluster find each other, or "".
+func (c *Config) DiscoveryFlag() string {
+	switch {
+	case c.DiscoverySRV != "":
+		return "--discovery-srv"
+	case c.DiscoveryToken != "":
+		return "--discovery-token"
+	default:
+		return ""
+	}
+}
+
 // login returns the two parts of a user that may have its password in it. A password of its own counts first.
 func login(user, password string) (name, secret string) {
 	if password != "" {

@@ -89,6 +89,7 @@ func TestRestore(t *testing.T) {
 	}
 	refused(`okapi keeps znodes as keys that begin with --tree-prefix /zk, and so does the key "/zk/a" in the backup`, from)
 	refused("is too large", config.Backup{Path: from.Path, BumpRevision: math.MaxInt64}, "tree-prefix=/tree")
+	refused("cannot use --discovery-srv", from, "discovery-srv=example.org", "initial-advertise-peer-urls=http://127.0.0.1:2380")
 	refused("no such file", config.Backup{Path: "none"})
 	refused("--zookeeper-log-dir needs ZooKeeper's dataDir", config.Backup{Path: from.Path, ZooKeeperLogDir: dir})
 	refused("of an etcd, but has no member/snap/db", config.Backup{Path: folderWith(t, "member")})
@@ -253,5 +254,21 @@ func TestDescribe(t *testing.T) {
 		if got := boot.Describe(m.View()); got != want {
 			t.Errorf("it has %s, want %s", got, want)
 		}
+	}
+}
+
+// TestRestoredAloneWithDiscovery: data that were restored for one server do not start with the discovery settings of a
+// cluster, because each member would serve alone.
+func TestRestoredAloneWithDiscovery(t *testing.T) {
+	t.Parallel()
+	flags := []string{"data-dir=" + t.TempDir(), "initial-advertise-peer-urls=http://127.0.0.1:2380"}
+	if err := boot.Restore(load(t, flags...), config.Backup{Path: snapshotOf(t, "a")}, io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
+	defer cancel()
+	cfg := load(t, append(flags, "discovery-token=new", "discovery-endpoints="+freeAddress(t))...)
+	if err := Run(ctx, cfg, slog.New(slog.DiscardHandler), io.Discard); err == nil || !strings.Contains(err.Error(), "alone, but --discovery-token is set") {
+		t.Errorf("the start ends with %v", err)
 	}
 }

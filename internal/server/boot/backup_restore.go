@@ -35,7 +35,7 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 	case !errors.Is(err, cluster.ErrNoIdentity):
 		return err
 	}
-	if err := cmp.Or(cfg.FoundingProblems(), checkTarget(from)); err != nil {
+	if err := cmp.Or(cfg.FoundingProblems(), checkTarget(from), refuseDiscovery(&cfg, from)); err != nil {
 		return err
 	}
 	founding, err := cluster.DeriveFounding(join.FoundingFlags(cfg))
@@ -97,6 +97,15 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		fmt.Fprintf(out, "restore all %d members with %s, then start each one with the server settings of its restore\n", n, backup.AtFlag(end))
 	case n > 1:
 		fmt.Fprintf(out, "restore all %d members from this backup, then start each one with the server settings of its restore\n", n)
+	}
+	return nil
+}
+
+// refuseDiscovery returns an error if the members of a restored cluster would have to find each other.
+func refuseDiscovery(cfg *config.Config, from config.Backup) error {
+	if flag := cfg.DiscoveryFlag(); flag != "" && !from.InPlace {
+		return fmt.Errorf("a restore cannot use %s, so each member would be a cluster of its own: "+
+			"remove the discovery settings, and list all members in --initial-cluster", flag)
 	}
 	return nil
 }

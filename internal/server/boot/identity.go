@@ -244,11 +244,17 @@ func (m *startingMember) compareFlags(members state.Membership) error {
 // operator has made this mistake on each server, each would serve writes alone. With --auto-join that is right: the
 // other members have no data, and join.
 func (m *startingMember) refuseAlone(members state.Membership) error {
-	if m.Config.AutoJoin || len(m.Config.InitialCluster) < 2 || len(members.Members) != 1 || join.IsAsFounded(members, m.Agreed.Derived) {
+	namesOthers := len(m.Config.InitialCluster) > 1 && !join.IsAsFounded(members, m.Agreed.Derived)
+	discovers := m.Config.DiscoveryFlag() != "" && m.Origin.Kind == cluster.OriginRestored
+	if m.Config.AutoJoin || len(members.Members) != 1 || !namesOthers && !discovers {
 		return nil
 	}
 	if first, err := m.Directory.IsUnfinished(); err != nil || !first {
 		return err
+	}
+	if discovers {
+		return fmt.Errorf("the data in %s were restored for a server that is alone, but %s is set: restore the backup on each server to a new directory, "+
+			"with all members in --initial-cluster; to go on alone, remove the discovery settings", m.Directory.Path, m.Config.DiscoveryFlag())
 	}
 	restore := `"okapi snapshot restore" and the names and URLs of all members, as its --help says`
 	if m.Config.ByName() {
