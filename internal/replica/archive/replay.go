@@ -31,6 +31,8 @@ type Replay struct {
 var (
 	// ErrStop ends the reading of entries early.
 	ErrStop = errors.New("no more entries are needed")
+	// ErrDigest says that all entries were applied, but the state is not the one that the member had.
+	ErrDigest = errors.New("it leads to other data than the cluster had: the digests differ")
 	// ErrNoMemory wraps the errors of CheckMemory.
 	ErrNoMemory = errors.New("not enough memory")
 )
@@ -74,7 +76,7 @@ func (r *Replay) Run(ctx context.Context, entries Pages, end apply.Point, step f
 		return ctx.Err()
 	})
 	if now := apply.PointOf(r.Machine); err == nil && end.Digest != 0 && (now.Index != end.Index || now.Digest != end.Digest) {
-		err = errors.New("it leads to other data than the cluster had: the digests differ")
+		err = ErrDigest
 	}
 	return err
 }

@@ -20,6 +20,9 @@ import (
 // A restore to a moment takes two replays. The first one applies whole files, so that it can compare their digests, and
 // notes the last place that is not past the target. The second one stops there. One is not enough: the revision and
 // zxid of a command are known only after it was applied.
+//
+// A leader with a corrupt state writes the right entries, but wrong digests. So a digest that differs is an error only
+// if no later file has the right one.
 type replay struct {
 	archive.Replay
 	series Series
@@ -35,12 +38,18 @@ type stopPoint struct {
 	commands int
 }
 
-// replayTo returns the state at a target, which is within a snapshot and the files after it.
-func (s Series) replayTo(ctx context.Context, target Target, base File, files []File, seed uint64) (*state.Machine, error) {
+// replayPlan is a snapshot, and the log after it. The later files are read only to confirm the others.
+type replayPlan struct {
+	base         File
+	files, later []File
+}
+
+// replayTo returns the state at a target, which is within the snapshot and the files of a plan.
+func (s Series) replayTo(ctx context.Context, target Target, plan replayPlan, seed uint64) (*state.Machine, error) {
 	empty := archive.Replay{Seed: seed, CheckMemory: s.checkMemory}
 	r := replay{Replay: empty, series: s, target: target}
 	r.times.At = target.TimeMS
-	err := r.run(ctx, base, files)
+	err := r.run(ctx, plan)
 	if err == nil && target.TimeMS != 0 {
 		r.found.index, err = target.only(&r.times)
 		r.found.index++
@@ -54,29 +63,41 @@ func (s Series) replayTo(ctx context.Context, target Target, base File, files []
 		return nil, fmt.Errorf("%s has no complete tree at %s: the cluster was copying the ZooKeeper that it follows", s, target)
 	}
 	r = replay{Replay: empty, series: s, stop: r.found}
-	err = r.run(ctx, base, files)
+	err = r.run(ctx, replayPlan{base: plan.base, files: slices.Concat(plan.files, plan.later)})
 	return r.Machine, err
 }
 
 // run loads a snapshot and applies files of the log.
-func (r *replay) run(ctx context.Context, base File, files []File) error {
-	if err := r.load(ctx, base); err != nil {
+func (r *replay) run(ctx context.Context, plan replayPlan) error {
+	if err := r.load(ctx, plan.base); err != nil {
 		return snapshotError{err}
 	}
 	r.note(nil)
-	good := base
-	for _, f := range files {
-		switch err := r.applyFile(ctx, f); {
+	good, step := plan.base, r.applyEntry
+	var unconfirmed error // of the first file after good
+	for i, f := range slices.Concat(plan.files, plan.later) {
+		if i >= len(plan.files) {
+			if unconfirmed == nil {
+				break
+			}
+			step = r.Apply
+		}
+		err := r.applyFile(ctx, f, step)
+		switch {
 		case errors.Is(err, archive.ErrStop):
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err != nil:
-			return fmt.Errorf("%w; the last moment before this file is %s", logError{err}, AtFlag(good.Point))
+		case err == nil:
+			good, unconfirmed = f, nil
+			continue
 		}
-		good = f
+		unconfirmed = cmp.Or(unconfirmed, fmt.Errorf("%w; the last moment before this file is %s", logError{err}, AtFlag(good.Point)))
+		if !errors.Is(err, archive.ErrDigest) {
+			break
+		}
 	}
-	return nil
+	return unconfirmed
 }
 
 // load loads a snapshot. That compares its digest.
@@ -90,7 +111,7 @@ func (r *replay) load(ctx context.Context, base File) error {
 }
 
 // applyFile applies the entries of a file that are new, and compares the digest.
-func (r *replay) applyFile(ctx context.Context, f File) error {
+func (r *replay) applyFile(ctx context.Context, f File, step func(*raftpb.Entry) error) error {
 	file, err := r.series.open(ctx, f)
 	if err != nil {
 		return err
@@ -100,7 +121,7 @@ func (r *replay) applyFile(ctx context.Context, f File) error {
 	if err == nil {
 		span.To.Index = f.Index                    // The restore was planned by the name.
 		span.To.Digest = cmp.Or(span.To.Digest, 1) // Each file of a backup has one, so Run must compare.
-		err = r.Run(ctx, entries, span.To, r.applyEntry)
+		err = r.Run(ctx, entries, span.To, step)
 	}
 	if err != nil {
 		return fmt.Errorf("%s/%s: %w", r.series, f.Name, err)

@@ -84,7 +84,8 @@ func (s Series) restoreFrom(ctx context.Context, snapshots []File, target Target
 	if err != nil {
 		return r, err
 	}
-	files := chain(base.Point, logs)
+	all := chain(base.Point, logs)
+	files := all
 	end, isShort := endOf(base, logs), false
 	last := len(files) // the file after the last one that does not pass the target: zxids can run back
 	for last > 0 && target.isPassedBy(files[last-1].Point) {
@@ -98,10 +99,10 @@ func (s Series) restoreFrom(ctx context.Context, snapshots []File, target Target
 		}
 		isShort = target.TimeMS != 0
 	}
-	m, err := s.replayTo(ctx, target, base, files, seed)
+	m, err := s.replayTo(ctx, target, replayPlan{base, files, all[len(files):]}, seed)
 	if _, isOfLog := errors.AsType[logError](err); isOfLog && last < len(files) && target.isAt(endOf(base, files[:last]).Point) {
 		r.Unread, files = err, files[:last]
-		m, err = s.replayTo(ctx, target, base, files, seed)
+		m, err = s.replayTo(ctx, target, replayPlan{base: base, files: files}, seed)
 	}
 	if err != nil {
 		return r, err

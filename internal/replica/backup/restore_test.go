@@ -183,3 +183,32 @@ func TestSeveralClusters(t *testing.T) {
 		wantPoint(t, s, Target{}, m.Point())
 	})
 }
+
+// TestDigestsOfCorruptLeader: files with the right entries and wrong digests count once a later file confirms them.
+func TestDigestsOfCorruptLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		place, _ := newPlace()
+		m, s := backedUp(t, place)
+		good := m.Point()
+		for range 2 {
+			span := archive.Span{From: m.Point()}
+			m.write(2)
+			span.To = m.Point()
+			span.To.Digest++
+			_, entries, err := m.EntriesAfter(span.From.Index, span.To)
+			must(t, err)
+			must(t, s.put(t.Context(), logName(span.From.Index, span.To), func(to io.Writer) error { return archive.WritePart(to, span, entries) }))
+		}
+		_, err := s.Restore(t.Context(), Target{}, 2)
+		wantError(t, err, "the digests differ", AtFlag(good))
+
+		m.backUp(m.writer(place), 1)
+		wantPoint(t, s, Target{}, m.Point())
+		for _, at := range m.points[good.Index-1:] {
+			wantPoint(t, s, Target{TimeMS: at.TimeMS}, at)
+			wantPoint(t, s, Target{Revision: at.Revision}, at)
+		}
+		_, err = s.VerifyAll(t.Context(), 2)
+		must(t, err)
+	})
+}

@@ -24,9 +24,10 @@ func (s Series) VerifyAll(ctx context.Context, seed uint64) (newest *state.Machi
 		if err != nil {
 			return nil, errors.Join(append(failures, err)...)
 		}
-		files := slices.DeleteFunc(chain(base.Point, logs), func(f File) bool { return i+1 < len(snapshots) && f.From >= snapshots[i+1].Index })
+		all := chain(base.Point, logs)
+		files := slices.DeleteFunc(slices.Clone(all), func(f File) bool { return i+1 < len(snapshots) && f.From >= snapshots[i+1].Index })
 		r := replay{Replay: archive.Replay{Seed: seed}, series: s}
-		switch err = r.run(ctx, base, files); {
+		switch err = r.run(ctx, replayPlan{base, files, all[len(files):]}); {
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case errors.Is(err, errNoKey):
