@@ -66,7 +66,7 @@ func (c *Config) memberRows() []row {
 				"0 is a tenth of the free disk space.", "", size{&c.HistoryBytes}},
 		{"snapshot-bytes", groupMember, "Growth of the Raft log that makes a snapshot due, or half the live data if that is more. " +
 			"Members add up to 50% so that they take turns, and a busy member waits for twice the sum. " +
-			"With little disk space, snapshots can come earlier.", "", size{&c.SnapshotBytes}},
+			"Snapshots can come earlier on a single server, or with little disk space.", "", size{&c.SnapshotBytes}},
 		{"snapshot-rate", groupMember, "Limit, in bytes a second, for sending a snapshot to a member that lags; 0 is no limit.", "", size{&c.SnapshotRate}},
 		{"disk-reserve", groupMember, "How much disk space to keep free. If too few members have this much left, " +
 			"writes that need space are refused until there is room. 0 turns the check off.", "", size{&c.DiskReserveBytes}},

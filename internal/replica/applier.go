@@ -37,6 +37,7 @@ func (r *Replica) runApplier(ctx context.Context) error {
 			r.applier.Reclaim(idleEntries)
 			r.eraser.maybeBegin()
 			r.maybeIndex()
+			r.snapshots.maybeBeginByAge()
 			if idle++; idle >= idleTicks {
 				r.snapshots.maybeBegin(whenIdle)
 			}

@@ -46,6 +46,8 @@ type snapshotter struct {
 	taken atomic.Uint64
 	// written is Log.Written when the last snapshot began. It is negative while the log from before the start counts.
 	written atomic.Int64
+	// ageDueAt is the MonotonicMS before which no snapshot is due by age. It belongs to the applier.
+	ageDueAt int64
 }
 
 func newSnapshotter(r *Replica) *snapshotter {
@@ -66,13 +68,41 @@ const (
 
 // maybeBegin begins a snapshot if one is due and none is being written. times is whenIdle or whenBusy.
 func (a *snapshotter) maybeBegin(times uint64) {
-	if !a.due(times) {
+	if a.due(times) {
+		a.beginNow()
+	}
+}
+
+// A server that is alone has the only copy of its log, and one damaged byte there costs all writes since its newest
+// snapshot. So it writes one when a change has been in none for unsavedMSMax. That time grows by itself for each
+// bytesPerAge of live data, which bounds the wear of the disk.
+const (
+	unsavedMSMax = 3_600_000
+	bytesPerAge  = 256 << 20
+)
+
+// maybeBeginByAge begins a snapshot if the only member of a cluster has an old change that is in none.
+func (a *snapshotter) maybeBeginByAge() {
+	r, saved := a.r, a.r.store.Saved().Change
+	if r.store.Seq() <= saved || r.monotonicMS() < a.ageDueAt || len(r.store.Members().Members) != 1 || !wait.IsClosed(r.Serving()) {
 		return
 	}
+	var changedMS int64
+	r.store.Read(func(v state.View) { changedMS = v.TimeAfter(saved) })
+	age, limit := r.wallMS()-changedMS, unsavedMSMax*int64(1+a.liveBytes()/bytesPerAge)
+	if max(age, -age) >= limit && a.beginNow() { // The clock may have been set back.
+		a.ageDueAt = r.monotonicMS() + unsavedMSMax // The time of the state may stay far from it.
+	}
+}
+
+// beginNow begins a snapshot, unless the snapshotter is busy.
+func (a *snapshotter) beginNow() (hasBegun bool) {
 	select {
 	case a.begin <- math.MaxUint64: // no existing snapshot makes this one unnecessary
 		a.r.applier.SnapshotBegun()
+		return true
 	default:
+		return false
 	}
 }
 
@@ -212,7 +242,7 @@ func (a *snapshotter) writeTo(ctx context.Context, fs vfs.FS) {
 	}
 	if err != nil {
 		a.r.noteFailedSnapshot(err)
-		if !a.r.HasLastCopy() { // KeepLastCopy has logged the cause and the procedure.
+		if !a.r.HasLastCopy() && !errors.Is(err, state.ErrCorrupt) { // KeepLastCopy and corruption log cause and procedure.
 			a.r.opts.Logger.Error("snapshot not written: free some disk space, or check the disk; okapi keeps the log and tries again", "error", err)
 		}
 		a.retryAt.Store(a.r.monotonicMS() + a.retryPauseMS())

@@ -336,3 +336,41 @@ func TestInstalledSnapshotCountsAsOlder(t *testing.T) {
 		t.Errorf("the newest snapshot of its own is that of entry %d, want none; readers may go on up to entry %d, want 6", taken, r.applyWait.applied)
 	}
 }
+
+// TestSnapshotByAge: a member that is alone has each change in a snapshot after an hour, even if it restarts or stays
+// busy meanwhile. Without changes it writes none. Members of a cluster write none either.
+func TestSnapshotByAge(t *testing.T) {
+	for members, want := range map[uint64]bool{1: true, 2: false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &cluster{t: t, founders: members, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}}
+			c.changeOptions = func(o *Options) { o.TickMS, o.ReapInterval, o.SnapshotBytes = 500, time.Minute, 1<<30 }
+			defer c.found()()
+			time.Sleep(time.Minute)
+			if _, err := c.propose(1, command.Caller{}, &command.SetLevel{Level: command.LevelEdits}); err != nil {
+				t.Fatal(err)
+			}
+			c.put(1, "k", 1)
+			first := c.member(1).Point()
+			time.Sleep(57 * time.Minute)
+			c.stop(1)
+			c.start(1)
+			time.Sleep(time.Minute)
+			if saved := c.member(1).Saved(); saved.Index >= first.Index {
+				t.Errorf("%d members: a snapshot of entry %d within an hour", members, saved.Index)
+			}
+			for range 6 * 60 {
+				c.put(1, "k", 1)
+				time.Sleep(time.Second / 2)
+			}
+			if has := c.member(1).Saved().Index >= first.Index; has != want {
+				t.Errorf("%d members: a snapshot has the first write: %v, want %v", members, has, want)
+			}
+			time.Sleep(61 * time.Minute)
+			saved := c.member(1).Saved()
+			time.Sleep(61 * time.Minute)
+			if now := c.member(1).Saved(); now != saved || (now.Change == c.member(1).Point().Change) != want {
+				t.Errorf("%d members: after two idle hours, the snapshot is at %+v, and was at %+v", members, now, saved)
+			}
+		})
+	}
+}

@@ -43,6 +43,8 @@ type MemberStatus struct {
 	// Limits are the limits of settings, and how much of them is used. OpenFiles is a limit of the system.
 	Limits       []Limit       `json:"limits,omitempty"`
 	Certificates []Certificate `json:"certificates,omitempty"`
+	// Corrupt says that the data in the member's memory do not match their digest. It writes no snapshots or backups.
+	Corrupt bool `json:"corrupt,omitempty"`
 	// LastBackup is when this member last sent a complete backup. It is zero if it has not sent one since its start.
 	LastBackup time.Time `json:"last_backup,omitzero"`
 	// Backup is nil if the member has no --backup-to.

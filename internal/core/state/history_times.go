@@ -1,6 +1,9 @@
 package state
 
-import "sort"
+import (
+	"cmp"
+	"sort"
+)
 
 // timeline knows when changes were made.
 //
@@ -99,4 +102,14 @@ func (v *View) timeline() timeline {
 		return v.latest().timeline
 	}
 	return v.m.timeline
+}
+
+// TimeAfter returns when the first change after a sequence number was made, in ms. It is too late if that time is not
+// known.
+func (v View) TimeAfter(seq uint64) int64 {
+	t := v.timeline()
+	if len(t) > 0 && t[0].seq > seq {
+		return t[0].time
+	}
+	return cmp.Or(v.changedAt(seq+1), v.time)
 }

@@ -31,25 +31,29 @@ var ErrLongHistory = errors.New("a key has more than 1 GiB of history, which old
 // is after each step (see Bounds). w gets the records of a step in v.Aside. Reclaim must free nothing until Export
 // returns. Several exports may run at once.
 //
-// An error is that of w or ErrLongHistory, wrapped.
+// An error is that of w or ErrLongHistory, wrapped. It is ErrCorrupt if Load would refuse the snapshot: w has then
+// got no last record.
 func (m *Machine) Export(v View, w Sink) error {
 	invariant.Assert(m.out == nil && v.m == m && v.seq == m.seq && v.index == m.index,
 		"a snapshot begins between two entries, at the newest view")
-	x := &export{view: v, sink: w, format: m.formatOf()}
+	x := &export{view: v, sink: w, format: m.formatOf(), check: newExportCheck(m)}
 	x.steps = stepper{bounds: &m.bounds, yield: x.flush}
 	plain := spaceFormat[value]{
 		kind: recordPlain, floor: plainOf(m).Floor(), data: valueData, bits: plainBits, write: (*encoder).value,
-		across: func(*value) value { return value{} }, freesFloor: m.freesFloor(),
+		across: func(*value) value { return value{} }, freesFloor: m.freesFloor(), check: x.check.value,
 	}
 	tree := spaceFormat[znode]{
 		kind: recordTree, floor: treeOf(m).Floor(), cut: treeOf(m).Cut(), data: nodeData, bits: treeBits,
-		write: (*encoder).node, across: func(last *znode) znode { return acrossNodes(last, x.format) },
+		write: (*encoder).node, across: func(last *znode) znode { return acrossNodes(last, x.format) }, check: x.check.node,
 	}
 	past := m.hashes
 	x.state(m)
 	x.leases(m.leases.copied())
 	exportSpace(x, plainOf(m), plain)
 	exportSpace(x, treeOf(m), tree)
+	if x.err == nil && x.check.rest != 0 {
+		return ErrCorrupt
+	}
 	x.end(past)
 	x.flush()
 	if x.err != nil {
@@ -102,6 +106,7 @@ type export struct {
 	ends  []boundary
 
 	authors authorCodec
+	check   exportCheck
 }
 
 // end writes the last record.
@@ -228,6 +233,7 @@ func (x *export) leases(all []lease) {
 		x.enc.uint(uint64(len(some)))
 		for i := range some {
 			x.enc.lease(&some[i])
+			x.check.lease(&some[i])
 		}
 		x.record(recordLeases)
 		x.steps.count(0)

@@ -19,6 +19,8 @@ type spaceFormat[R any] struct {
 	across func(last *R) R
 	// freesFloor leaves out the versions that were replaced at the floor.
 	freesFloor bool
+	// check gets each live version.
+	check func(*mvcc.Version[R])
 }
 
 // exportSpace writes the keys of one space.
@@ -76,6 +78,9 @@ func exportKey[R any](x *export, f spaceFormat[R], kept []*mvcc.Version[R], last
 	if single && !reserve(x, f, kept) {
 		x.err = ErrLongHistory
 		return last
+	}
+	if !kept[0].Deleted() {
+		f.check(kept[0])
 	}
 	start := f.across(last)
 	before, size := &start, 0

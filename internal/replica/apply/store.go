@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"errors"
 	"sync"
 	"sync/atomic"
 
@@ -23,6 +24,8 @@ import (
 type Store struct {
 	// Cluster is the id that snapshots get. Set it before the first one.
 	Cluster uint64
+	// OnCorrupt is called when an Export has found the state corrupt. It may be nil. Set it before the first one.
+	OnCorrupt func()
 
 	seed uint64
 
@@ -237,6 +240,9 @@ func (s *Store) Export(begin func(v state.View, conf *raftpb.ConfState) (sink st
 	start()
 	s.unpin(0)
 	finish(err)
+	if errors.Is(err, state.ErrCorrupt) && s.OnCorrupt != nil {
+		s.OnCorrupt()
+	}
 }
 
 // pinnedBytesMax is how much log may be applied before a reader of old versions is asked to stop.

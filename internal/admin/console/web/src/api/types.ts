@@ -537,6 +537,7 @@ export interface MemberStatus {
   zookeeper_clients: number;
   limits?: Limit[];
   certificates?: Certificate[];
+  corrupt?: boolean;
   last_backup?: Time;
   backup?: BackupStatus;
   following?: Following;
