@@ -150,6 +150,15 @@ groups:
           description: "Members of {{ $labels.job }} have different data, and no version has a majority. Writes of etcd clients are refused."
           runbook_url: https://github.com/okapi-kv/okapi/blob/main/docs/operating/alerts.md#okapidatadiffers
 
+      - alert: OkapiDataCorrupt
+        expr: okapi_state_corrupt{job=~".*okapi.*"} == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has corrupt data"
+          description: "The data in the memory of {{ $labels.instance }} are corrupt. It writes no snapshots."
+          runbook_url: https://github.com/okapi-kv/okapi/blob/main/docs/operating/alerts.md#okapidatacorrupt
+
       - alert: OkapiDataReloaded
         expr: increase(okapi_state_reloads_total{job=~".*okapi.*"}[1h]) > 0
         labels:

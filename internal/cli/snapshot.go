@@ -107,7 +107,8 @@ func restoreCommand(p Program) *cobra.Command {
 	flags.VisitAll(func(f *pflag.Flag) { f.Hidden = !slices.Contains(restoreFlags[:], f.Name) })
 	moment.add(flags)
 	flags.StringVar(&from.ZooKeeperLogDir, "zookeeper-log-dir", "", "ZooKeeper's dataLogDir, if it has one.")
-	flags.BoolVar(&from.SkipHashCheck, "skip-hash-check", false, "Accept a file without a hash, such as a copy of member/snap/db from etcd's data directory.")
+	flags.BoolVar(&from.SkipHashCheck, "skip-hash-check", false,
+		"Accept a file without a hash, such as etcd's member/snap/db, or okapi backups whose digests differ.")
 	flags.Int64Var(&from.BumpRevision, "bump-revision", 0,
 		"Add this to the revision, so that clients never see an old revision again with other data. Needs --mark-compacted.")
 	flags.BoolVar(&compacted, "mark-compacted", false, "Compact all history, so that old watches end. Needs --bump-revision.")

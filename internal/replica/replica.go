@@ -71,8 +71,8 @@ type Options struct {
 	// CompareInterval is the time between two comparisons of this member's state with that of others. 0 means 300
 	// ticks.
 	CompareInterval time.Duration
-	// GivenUp is called when the state of this member is wrong or corrupt. If it has been repaired too often, it
-	// returns the reason why it is not repaired again. Otherwise it returns "". nil means that it is always repaired.
+	// GivenUp is called when the state of this member is wrong. If the member has been repaired too often, it returns
+	// the reason why it is not repaired again. Otherwise it returns "". nil means that it is always repaired.
 	GivenUp func() string
 	// LacksOtherFiles is a part of CheckFiles. It replaces the other files that a start needs, and reports whether one
 	// is still missing. It may be nil.
@@ -101,8 +101,7 @@ type Options struct {
 // state, each in its own goroutine. All methods are safe for concurrent use.
 //
 // Nothing happens before Run. Run returns nil when its context is cancelled; any other error says why the member had to
-// stop. By then every submitted command has an outcome. After ErrReload or ErrCorrupt, start the member again on the
-// same directory.
+// stop. By then every submitted command has an outcome. After ErrReload, start the member again on the same directory.
 //
 // For a linearizable read, call ReadIndex and then Store().Read.
 type Replica struct {
@@ -133,7 +132,6 @@ type Replica struct {
 	indexDue   chan struct{} // buffered: see maybeIndex
 	diskSpace  *diskMonitor
 	stateGuard *stateGuard
-	corruption *corruption
 
 	// checking is held during CheckFiles. It has not found the newest snapshot, or a file of Options.LacksOtherFiles.
 	checking                  sync.Mutex
@@ -194,8 +192,6 @@ func New(o Options) (*Replica, error) {
 	}
 	r.snapshots, r.Leases, r.diskSpace = newSnapshotter(r), newLeases(r), newDiskMonitor(r)
 	r.stateGuard, r.eraser, r.deletions = newStateGuard(r), newEraser(r), newDeletions(r)
-	r.corruption = newCorruption(r)
-	r.store.OnCorrupt = r.corruption.note
 	if err := r.openArchive(); err != nil {
 		return nil, err
 	}
@@ -225,7 +221,7 @@ func (r *Replica) Run(ctx context.Context, transport Transport) error {
 	writer := (&lastCopy{r: r}).runWriter
 	for _, run := range []func(context.Context) error{
 		r.runLoop, writer, r.runApplier, r.snapshots.run, r.diskSpace.run, r.runServing, r.runClusterEvents, r.stateGuard.run, (&reaper{r}).run,
-		r.deletions.runHeld, r.deletions.runPreparer, r.runIndexer, r.corruption.run,
+		r.deletions.runHeld, r.deletions.runPreparer, r.runIndexer,
 	} {
 		wg.Go(func() {
 			if err := run(ctx); err != nil {

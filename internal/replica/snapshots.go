@@ -16,6 +16,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
@@ -81,10 +82,10 @@ const (
 	bytesPerAge  = 256 << 20
 )
 
-// maybeBeginByAge begins a snapshot if the only member of a cluster has an old change that is in none.
+// maybeBeginByAge begins a snapshot if the cluster has one voter, and an old change is in none.
 func (a *snapshotter) maybeBeginByAge() {
 	r, saved := a.r, a.r.store.Saved().Change
-	if r.store.Seq() <= saved || r.monotonicMS() < a.ageDueAt || len(r.store.Members().Members) != 1 || !wait.IsClosed(r.Serving()) {
+	if r.store.Seq() <= saved || r.monotonicMS() < a.ageDueAt || len(r.store.Members().Voters()) != 1 || !wait.IsClosed(r.Serving()) {
 		return
 	}
 	var changedMS int64
@@ -242,7 +243,10 @@ func (a *snapshotter) writeTo(ctx context.Context, fs vfs.FS) {
 	}
 	if err != nil {
 		a.r.noteFailedSnapshot(err)
-		if !a.r.HasLastCopy() && !errors.Is(err, state.ErrCorrupt) { // KeepLastCopy and corruption log cause and procedure.
+		if errors.Is(err, state.ErrCorrupt) {
+			a.r.opts.Logger.Error("snapshot not written, because the data in memory are corrupt: okapi keeps the log and tries again",
+				"procedure", version.Docs+"operating/damage.md#corrupt-memory")
+		} else if !a.r.HasLastCopy() { // KeepLastCopy has logged the cause and the procedure.
 			a.r.opts.Logger.Error("snapshot not written: free some disk space, or check the disk; okapi keeps the log and tries again", "error", err)
 		}
 		a.retryAt.Store(a.r.monotonicMS() + a.retryPauseMS())

@@ -64,7 +64,7 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 	}
 	out.Disk.Forgets, out.Disk.Former = m.replica.IsErasing(), m.formerData()
 	out.Disk.DamagedLog, out.Disk.LastCopy = m.replica.HasDamagedLog(), m.replica.HasLastCopy()
-	out.Corrupt = m.replica.IsCorrupt()
+	out.Corrupt = m.replica.Store().IsCorrupt()
 	since, bytes := m.replica.PastSince()
 	if out.Disk.HistoryBytes = bytes; since > 0 {
 		out.Disk.HistorySince = time.UnixMilli(since).UTC()

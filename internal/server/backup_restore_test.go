@@ -21,7 +21,9 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/transport"
 	"github.com/okapi-kv/okapi/internal/server/boot"
@@ -267,8 +269,37 @@ func TestRestoredAloneWithDiscovery(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), waittest.Deadline)
 	defer cancel()
-	cfg := load(t, append(flags, "discovery-token=new", "discovery-endpoints="+freeAddress(t))...)
+	cfg := load(t, append(flags, "auto-join=true", "discovery-token=new", "discovery-endpoints="+freeAddress(t))...)
 	if err := Run(ctx, cfg, slog.New(slog.DiscardHandler), io.Discard); err == nil || !strings.Contains(err.Error(), "alone, but --discovery-token is set") {
 		t.Errorf("the start ends with %v", err)
+	}
+}
+
+// corruptSink changes a value on its way into a snapshot.
+type corruptSink struct{ state.Sink }
+
+func (s corruptSink) Record(kind uint8, data []byte) error {
+	return s.Sink.Record(kind, bytes.ReplaceAll(data, []byte("right"), []byte("wrong")))
+}
+
+// TestRestoreWithWrongDigest: a snapshot of corrupt data is refused, unless --skip-hash-check is set.
+func TestRestoreWithWrongDigest(t *testing.T) {
+	t.Parallel()
+	in, dir := state.NewImport(1), t.TempDir()
+	errRow := in.Row(&state.KeyValue{Key: "k", Value: []byte("right"), CreateRevision: 2, ModRevision: 2, Version: 1}, false)
+	m := in.Done(-1, 0)
+	meta := apply.SnapshotMeta(m.View(), nil)
+	file, err := snapshot.Create(vfs.OS(), dir, meta)
+	if err := errors.Join(errRow, err, m.Export(m.View(), corruptSink{file}), file.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	cfg, from := load(t, "data-dir="+t.TempDir()), config.Backup{Path: snapshot.Name(dir, meta.Index, meta.Term)}
+	if err := boot.Restore(cfg, from, io.Discard); err == nil || !strings.Contains(err.Error(), "with --skip-hash-check") {
+		t.Fatalf("without the flag: %v", err)
+	}
+	var out bytes.Buffer
+	from.SkipHashCheck = true
+	if err := boot.Restore(cfg, from, &out); err != nil || !strings.Contains(out.String(), "1 keys") || !strings.Contains(out.String(), "may be wrong") {
+		t.Errorf("with the flag: %v, it says %q", err, &out)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/replica/consensus"
 	"github.com/okapi-kv/okapi/internal/server/boot"
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -49,6 +50,8 @@ func (c clusterAdmin) Save(ctx context.Context, caller command.Caller) (*admin.B
 	switch {
 	case vfs.IsNoSpace(err):
 		return nil, fmt.Errorf("this member has no disk space for a backup beside 1.5 times --disk-reserve: free some space, or ask another member: %w", err)
+	case errors.Is(err, state.ErrCorrupt):
+		return nil, fmt.Errorf("%w: see %soperating/damage.md#corrupt-memory", err, version.Docs)
 	case err != nil:
 		return nil, err
 	}

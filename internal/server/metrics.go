@@ -51,6 +51,7 @@ func (m *member) reading() telemetry.Reading {
 		FollowLag:        max(followLag(following.ConnectedAt, following.At), followLag(etcd.ConnectedAt, etcd.At)),
 		ReplacedRuns:     following.ReplacedRuns || !m.replica.Store().FollowsZooKeeper() && m.zooKeeperRecords.Rejection() != nil,
 		ReplacedEtcdRuns: etcd.ReplacedRuns || !m.replica.Store().FollowsEtcd() && m.etcdRecords.Rejection() != nil,
+		Corrupt:          m.replica.Store().IsCorrupt(),
 		FollowProblem:    following.Problem != "" && !following.ReplacedRuns || etcd.Problem != "" && !etcd.ReplacedRuns,
 	}
 	m.replica.Store().Read(func(v state.View) {

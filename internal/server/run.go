@@ -110,7 +110,6 @@ var restarts = [...]struct {
 	{boot.ErrSeemsUnused, ""}, // The next start reads the data, and ends with ErrIsUnused if no client has written any.
 	{boot.ErrIsUnused, "this member leaves its empty cluster, to be in one with the others: no client has ever written to it"},
 	{replica.ErrReload, "this member restarts with the data of another member"}, // It had a wrong state.
-	{replica.ErrCorrupt, "this member reloads its data from its data directory"},
 }
 
 // nextStart reports whether the member starts again after this error, and returns the line for the log.
@@ -126,7 +125,7 @@ func nextStart(err error) (next string, again bool) {
 // earlierRuns is what a member keeps from its earlier runs in this process.
 type earlierRuns struct {
 	times   int     // how often it has started again
-	reloads reloads // the times of the starts after replica.ErrReload and replica.ErrCorrupt
+	reloads reloads // the times of the starts after replica.ErrReload
 	ends    boot.Earlier
 }
 
@@ -134,7 +133,7 @@ type earlierRuns struct {
 func (p *earlierRuns) add(err error) {
 	p.times++
 	p.ends.Add(err)
-	if errors.Is(err, replica.ErrReload) || errors.Is(err, replica.ErrCorrupt) {
+	if errors.Is(err, replica.ErrReload) {
 		p.reloads = append(p.reloads, time.Now())
 		debug.FreeOSMemory() // frees the wrong state before the right one is read
 	}

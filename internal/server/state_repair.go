@@ -8,7 +8,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/support/wait"
 )
 
-// reloads are the times at which this process replaced a wrong state, by that of another member or from its own disk.
+// reloads are the times at which this process took over the state of another member.
 type reloads []time.Time
 
 const (
@@ -23,7 +23,7 @@ func (r reloads) tooMany(now time.Time) string {
 	if len(r) < reloadsMax || now.Sub(r[len(r)-reloadsMax]) > reloadsTime {
 		return ""
 	}
-	return fmt.Sprintf("its data were wrong again after it had reloaded them %d times within %v", reloadsMax, reloadsTime)
+	return fmt.Sprintf("its data were wrong again after it had copied those of other members %d times within %v", reloadsMax, reloadsTime)
 }
 
 // runStateGuard calls stop when the state of this member turns out to be wrong.

@@ -9,8 +9,8 @@ import (
 	"github.com/okapi-kv/okapi/test/harness"
 )
 
-// TestCorruptMemory flips bits in the memory of a single server. No unreadable backup replaces a good one, the server
-// reloads its data, and its automatic backups have all writes.
+// TestCorruptMemory flips bits in the memory of a single server. No unreadable backup replaces a good one, the status
+// says so, a restart gives the right data, and the automatic backups have all writes.
 func TestCorruptMemory(t *testing.T) {
 	automatic, files := t.TempDir(), t.TempDir()
 	cluster := harness.NewCluster(t, tools, 1, "--log-level", "info", "--backup-to", automatic)
@@ -51,7 +51,16 @@ func TestCorruptMemory(t *testing.T) {
 	if answer := ask("snapshot", "save", files, "--keep", "1"); !answer.Failed() || !strings.Contains(answer.Messages, "are corrupt") {
 		t.Errorf("a backup of corrupt data: %v", answer)
 	}
-	waittest.Until(t, "the server reloads its data", func() bool { return m.Logged("reloads its data") != "" })
+	if answer := ask("status"); !strings.Contains(answer.Out, "are corrupt") {
+		t.Errorf("the status: %v", answer)
+	}
+	restored := t.TempDir()
+	tools.RunOkapi(t, "snapshot", "restore", automatic, "--skip-hash-check", "--data-dir", restored)
+	if answer := tools.RunOkapi(t, "get", "key:replaced", "--from", restored); answer.Out != "new" {
+		t.Errorf("after a restore without digests: %v", answer)
+	}
+	m.Terminate()
+	m.Start()
 	m.WaitReady()
 	if got := must("get", "key:kept"); got != kept {
 		t.Errorf("the server has %q, want %q", got, kept)

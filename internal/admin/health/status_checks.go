@@ -266,10 +266,6 @@ func checkDisks(r *Report) (found []Finding) {
 			found = append(found, newFinding(api.Critical, "", "The log of "+m.Label()+" is damaged.",
 				"Do not restart it until it has replaced the log. That needs free space and a quorum: see "+version.Docs+"operating/damage.md"))
 		}
-		if m.Status.Corrupt {
-			found = append(found, newFinding(api.Critical, "", "The data in the memory of "+m.Label()+" are corrupt.",
-				"It writes no snapshots or backups. Export the data before you stop it: see "+version.Docs+"operating/damage.md#corrupt-memory"))
-		}
 		if d.Hangs && (!d.DamagedLog || !d.Low) { // With both, the log waits for space.
 			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.",
 				"Check the disk and its cable, controller or network: dmesg | tail -n 50", "dmesg | tail -n 50"))
@@ -334,7 +330,12 @@ func checkData(r *Report) (found []Finding) {
 		}
 	}
 	for i := range r.Members {
-		if m := &r.Members[i]; m.Status != nil && m.Status.Reloads > 0 {
+		m := &r.Members[i]
+		if m.Status != nil && m.Status.Corrupt {
+			found = append(found, newFinding(api.Critical, "OkapiDataCorrupt", "The data in the memory of "+m.Label()+" are corrupt.",
+				"It writes no snapshots or backups. Export the data before you stop it: see "+version.Docs+"operating/damage.md#corrupt-memory"))
+		}
+		if m.Status != nil && m.Status.Reloads > 0 {
 			found = append(found, newFinding(api.Warning, "OkapiDataReloaded", m.Label()+" had wrong data and has fetched those of the majority.",
 				"Check its memory and its disk (dmesg, memtest86+, SMART), and whether it runs the same version as the others."))
 		}

@@ -337,33 +337,29 @@ func spanEndAt(spans []span, key string) (end string, found bool) {
 // withSums computes the digest and the size of a, and returns a. In a new cluster the digest is 0, as it was before
 // there were users.
 func (a *Auth) withSums() *Auth {
-	a.digest, a.bytes = a.sums()
-	return a
-}
-
-// sums computes the digest and the size.
-func (a *Auth) sums() (digest uint64, bytes int) {
 	s := newSum(sumAuth).pair(flag(a.Enabled), a.Revision).pair(uint64(len(a.Users)), uint64(len(a.Roles)))
 	s = fold(s, a.TokenKey[:])
+	a.bytes = 0
 	for i := range a.Users {
 		u := &a.Users[i]
-		bytes += rightBytes + len(u.Name) + len(u.PasswordHash)
+		a.bytes += rightBytes + len(u.Name) + len(u.PasswordHash)
 		s = fold(fold(s.pair(flag(u.NoPassword), u.Since).pair(uint64(len(u.Roles)), 0), u.Name), u.PasswordHash)
 		for _, r := range u.Roles {
 			s = fold(s, r)
-			bytes += rightBytes + len(r)
+			a.bytes += rightBytes + len(r)
 		}
 	}
 	for i := range a.Roles {
 		r := &a.Roles[i]
-		bytes += rightBytes + len(r.Name)
+		a.bytes += rightBytes + len(r.Name)
 		s = fold(s.pair(uint64(len(r.Permissions)), 0), r.Name)
 		for _, p := range r.Permissions {
-			bytes += rightBytes + len(p.Key) + len(p.End)
+			a.bytes += rightBytes + len(p.Key) + len(p.End)
 			s = fold(fold(s.ints(int64(p.Use), 0), p.Key), p.End)
 		}
 	}
-	return uint64(s), bytes
+	a.digest = uint64(s)
+	return a
 }
 
 func (e *encoder) auth(a *Auth) {

@@ -176,10 +176,8 @@ const tablesSumEntries = 64
 
 // sumTables computes the digest of the settings, the members, and what they have declared. Apply calls it when they may
 // have changed. Any other code that changes them must call it too.
-func (m *Machine) sumTables() { m.tablesDigest = m.digestTables() }
-
-func (m *Machine) digestTables() uint64 {
-	return digestSettings(m.bootstrapped, &m.settings) + digestMembers(m.members) + m.digestDeclared() + digestFollowing(&m.following) +
+func (m *Machine) sumTables() {
+	m.tablesDigest = digestSettings(m.bootstrapped, &m.settings) + digestMembers(m.members) + m.digestDeclared() + digestFollowing(&m.following) +
 		digestFollowedEtcd(&m.followedEtcd) + m.notes.digest()
 }
 

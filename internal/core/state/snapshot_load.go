@@ -11,6 +11,16 @@ import (
 // ErrSnapshot is wrapped by what Load returns if the records are not a whole snapshot.
 var ErrSnapshot = errors.New("bad snapshot record")
 
+// DigestError says that the records of a snapshot are well formed, but lack the digest of the exported machine. Its
+// memory was corrupt. Machine has what was read, for an operator without a better copy.
+type DigestError struct{ Machine *Machine }
+
+// Error implements error.
+func (DigestError) Error() string { return "compare digest: " + ErrSnapshot.Error() }
+
+// Unwrap returns ErrSnapshot.
+func (DigestError) Unwrap() error { return ErrSnapshot }
+
 // Source returns the records of a snapshot, in the order in which Export wrote them.
 type Source interface {
 	// Next returns the next record, whose data Load does not keep. An error ends the load.
@@ -41,10 +51,10 @@ func Load(src Source, seed uint64) (*Machine, error) {
 	m.acls.changedSeq = m.seq
 	m.digest = m.recomputeDigest()
 	m.sumTables()
-	if m.Digest() != l.digest {
-		return nil, fmt.Errorf("compare digest: %w", ErrSnapshot)
-	}
 	m.publish()
+	if m.Digest() != l.digest {
+		return nil, DigestError{m}
+	}
 	return m, nil
 }
 

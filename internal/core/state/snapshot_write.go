@@ -36,7 +36,7 @@ var ErrLongHistory = errors.New("a key has more than 1 GiB of history, which old
 func (m *Machine) Export(v View, w Sink) error {
 	invariant.Assert(m.out == nil && v.m == m && v.seq == m.seq && v.index == m.index,
 		"a snapshot begins between two entries, at the newest view")
-	x := &export{view: v, sink: w, format: m.formatOf(), check: newExportCheck(m)}
+	x := &export{view: v, sink: w, format: m.formatOf(), check: exportCheck{rest: m.digestRecords()}}
 	x.steps = stepper{bounds: &m.bounds, yield: x.flush}
 	plain := spaceFormat[value]{
 		kind: recordPlain, floor: plainOf(m).Floor(), data: valueData, bits: plainBits, write: (*encoder).value,
@@ -51,7 +51,8 @@ func (m *Machine) Export(v View, w Sink) error {
 	x.leases(m.leases.copied())
 	exportSpace(x, plainOf(m), plain)
 	exportSpace(x, treeOf(m), tree)
-	if x.err == nil && x.check.rest != 0 {
+	x.flush()
+	if x.err == nil && x.check.hasFailed() {
 		return ErrCorrupt
 	}
 	x.end(past)
@@ -156,6 +157,9 @@ func (x *export) aside(work func()) {
 func (x *export) write() {
 	from := 0
 	for _, r := range x.ends {
+		if r.kind == recordState {
+			x.check.state(x.enc.b[from:r.end])
+		}
 		if x.err == nil {
 			x.err = x.sink.Record(r.kind, x.enc.b[from:r.end])
 		}

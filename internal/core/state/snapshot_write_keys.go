@@ -19,14 +19,15 @@ type spaceFormat[R any] struct {
 	across func(last *R) R
 	// freesFloor leaves out the versions that were replaced at the floor.
 	freesFloor bool
-	// check gets each live version.
-	check func(*mvcc.Version[R])
+	// check is a method of exportCheck.
+	check func(v *mvcc.Version[R], isLive bool)
 }
 
 // exportSpace writes the keys of one space.
 func exportSpace[R any](x *export, sp *mvcc.Space[R], f spaceFormat[R]) {
 	var keys, kept []*mvcc.Version[R]
 	last := new(R)
+	x.check.key = ""
 	for from, more := "", true; more && x.err == nil; {
 		keys, more = keys[:0], false
 		sp.Ascend(from, func(newest *mvcc.Version[R]) bool {
@@ -79,20 +80,21 @@ func exportKey[R any](x *export, f spaceFormat[R], kept []*mvcc.Version[R], last
 		x.err = ErrLongHistory
 		return last
 	}
-	if !kept[0].Deleted() {
-		f.check(kept[0])
-	}
+	x.check.beginKey(kept[0].Key())
+	var older *mvcc.Version[R]
 	start := f.across(last)
 	before, size := &start, 0
 	for i, v := range slices.Backward(kept) {
 		if size == 0 {
-			x.enc.string(v.Key())
+			x.enc.string(x.check.key)
 			if single {
 				x.enc.uint(uint64(len(kept)))
 			}
 		}
 		at := len(x.enc.b)
 		f.version(x, v, before)
+		checkVersion(&x.check, v, older)
+		f.check(v, i == 0 && !v.Deleted())
 		bytes := len(x.enc.b) - at
 		size += bytes
 		if i == 0 || !single && size >= x.steps.bounds.RecordBytes {
@@ -102,7 +104,7 @@ func exportKey[R any](x *export, f spaceFormat[R], kept []*mvcc.Version[R], last
 			x.record(f.kind)
 			size = 0
 		}
-		before = &v.Record
+		older, before = v, &v.Record
 		x.steps.step(bytes)
 	}
 	return before

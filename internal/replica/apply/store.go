@@ -24,8 +24,6 @@ import (
 type Store struct {
 	// Cluster is the id that snapshots get. Set it before the first one.
 	Cluster uint64
-	// OnCorrupt is called when an Export has found the state corrupt. It may be nil. Set it before the first one.
-	OnCorrupt func()
 
 	seed uint64
 
@@ -70,6 +68,8 @@ type Store struct {
 	isArchived func(index uint64) bool
 	// indexed is the argument of KeepVersions, or nil.
 	indexed func() uint64
+	// isCorrupt is the answer of IsCorrupt.
+	isCorrupt atomic.Bool
 	// lastEdit is the answer of LastEdit.
 	lastEdit atomic.Uint64
 	// largeLeases are the leases for which MayBeLargeLease returns true.
@@ -239,11 +239,16 @@ func (s *Store) Export(begin func(v state.View, conf *raftpb.ConfState) (sink st
 	s.mu.RUnlock()
 	start()
 	s.unpin(0)
-	finish(err)
-	if errors.Is(err, state.ErrCorrupt) && s.OnCorrupt != nil {
-		s.OnCorrupt()
+	if err == nil || errors.Is(err, state.ErrCorrupt) {
+		s.isCorrupt.Store(err != nil)
 	}
+	finish(err)
 }
+
+// IsCorrupt reports whether the last complete Export has found the state corrupt. No snapshot has that state, so a
+// start gives the right one. The member does not do that by itself: a command that has read a corrupt value may have
+// another result then, and this memory is the only record of the acknowledged one.
+func (s *Store) IsCorrupt() bool { return s.isCorrupt.Load() }
 
 // pinnedBytesMax is how much log may be applied before a reader of old versions is asked to stop.
 const pinnedBytesMax = 128 << 20

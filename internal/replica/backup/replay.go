@@ -88,7 +88,7 @@ func (r *replay) run(ctx context.Context, plan replayPlan) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err == nil:
+		case err == nil, r.series.SkipsDigests && errors.Is(err, archive.ErrDigest):
 			good, unconfirmed = f, nil
 			continue
 		}

@@ -26,9 +26,6 @@ type Restored struct {
 	EndsBeforeTarget bool
 }
 
-// fallbacksMax is how many snapshots that cannot be read are replaced by the one before.
-const fallbacksMax = 2
-
 // Restore returns the state at a moment. The seed is for state.New.
 func (s Series) Restore(ctx context.Context, target Target, seed uint64) (r Restored, err error) {
 	snapshots, err := s.Snapshots(ctx)
@@ -51,7 +48,7 @@ func (s Series) Restore(ctx context.Context, target Target, seed uint64) (r Rest
 		return r, fmt.Errorf("%s does not go back to %s: its oldest moment is %s", s, target, AtFlag(snapshots[0].Point))
 	}
 	var skipped []error
-	for ; base >= 0 && len(skipped) <= fallbacksMax; base-- {
+	for ; base >= 0; base-- {
 		r, err = s.restoreFrom(ctx, snapshots[base:], target, seed)
 		if err == nil {
 			r.Skipped = skipped

@@ -44,8 +44,7 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 		return readMember(from.Path)
 	}
 	if snapshot.Is(vfs.ReadOnly(), from.Path) {
-		m, err := apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
-		return m, WarnIncomplete(m), err
+		return readOwnFile(from)
 	}
 	if zkfile.IsSnapshot(from.Path) {
 		content, err := os.ReadFile(from.Path)
@@ -69,6 +68,22 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 		notes = append(notes, warnTakenOver(dir)...)
 	}
 	return m, notes, nil
+}
+
+// skipHashAdvice is for a backup whose checksums are right, and whose digest is not.
+const skipHashAdvice = "The member may have had corrupt memory. Without a better backup, run okapi snapshot restore with --skip-hash-check"
+
+// readOwnFile reads a backup file or snapshot of okapi.
+func readOwnFile(from config.Backup) (*state.Machine, []string, error) {
+	m, err := apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
+	differs, is := errors.AsType[state.DigestError](err)
+	switch {
+	case !is:
+		return m, WarnIncomplete(m), err
+	case !from.SkipHashCheck:
+		return nil, nil, fmt.Errorf("%w. %s", err, skipHashAdvice)
+	}
+	return differs.Machine, append(WarnIncomplete(differs.Machine), "warning: the file does not match its digest, so some data may be wrong"), nil
 }
 
 // withZooKeeperDirs returns the backup that a user means: see zkfile.Named.

@@ -241,12 +241,12 @@ func (m *startingMember) compareFlags(members state.Membership) error {
 }
 
 // refuseAlone refuses the first start with data that were restored for one server, if the flags name several. If the
-// operator has made this mistake on each server, each would serve writes alone. With --auto-join that is right: the
-// other members have no data, and join.
+// operator has made this mistake on each server, each would serve writes alone. With --auto-join and a list of
+// members that is right: the others have no data, and join.
 func (m *startingMember) refuseAlone(members state.Membership) error {
-	namesOthers := len(m.Config.InitialCluster) > 1 && !join.IsAsFounded(members, m.Agreed.Derived)
+	namesOthers := !m.Config.AutoJoin && len(m.Config.InitialCluster) > 1 && !join.IsAsFounded(members, m.Agreed.Derived)
 	discovers := m.Config.DiscoveryFlag() != "" && m.Origin.Kind == cluster.OriginRestored
-	if m.Config.AutoJoin || len(members.Members) != 1 || !namesOthers && !discovers {
+	if len(members.Members) != 1 || !namesOthers && !discovers {
 		return nil
 	}
 	if first, err := m.Directory.IsUnfinished(); err != nil || !first {

@@ -25,6 +25,8 @@ type Reading struct {
 	// DiskReserve, the disk is low. DiskFull says that the cluster refuses writes that need space.
 	DiskFree, DiskReserve int64
 	DiskLow, DiskFull     bool
+	// Corrupt says that the last snapshot or backup has found the state corrupt.
+	Corrupt bool
 
 	// FollowLag is how many seconds ago the followed ZooKeeper or etcd last said that it has sent everything. It is -1
 	// on members without a connection to one. FollowProblem says that this member should have a connection and has
@@ -187,6 +189,8 @@ var figures = []figure{
 		func(r *Reading) float64 { return oneIf(r.DiskLow) }},
 	{"okapi_disk_full", "1 if too few members have free disk space, so that writes that need space are refused, 0 otherwise.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return oneIf(r.DiskFull) }},
+	{"okapi_state_corrupt", "1 if the last snapshot or backup has found the data in memory corrupt, 0 otherwise.", prometheus.GaugeValue,
+		func(r *Reading) float64 { return oneIf(r.Corrupt) }},
 	{"okapi_follow_lag_seconds",
 		"Seconds since the followed ZooKeeper or etcd last said that it has sent everything; -1 on members without a connection to one.", prometheus.GaugeValue,
 		func(r *Reading) float64 { return r.FollowLag }},
