@@ -33,7 +33,9 @@ func LoadEtcd(args, environment []string, readFile func(string) ([]byte, error))
 		name = r.environment["ETCD_CONFIG_FILE"]
 	}
 	r.readEnvironment()
+	ignoredDir := ""
 	if name != "" {
+		ignoredDir = r.given["data-dir"]
 		dropped := r.dropBesideFile()
 		r.readFile(name, readFile)
 		r.refuseLostChecks(dropped)
@@ -50,6 +52,9 @@ func LoadEtcd(args, environment []string, readFile func(string) ([]byte, error))
 	}, readFile)
 	cfg.namedByEtcd = cfg.sources["data-dir"] != FromEnv // OKAPI_DATA_DIR is no setting of etcd.
 	cfg.webURLs = split(r.given["listen-client-http-urls"])
+	if err == nil {
+		err = refuseIgnoredData(ignoredDir, cfg.DataDir)
+	}
 	return cfg, err
 }
 

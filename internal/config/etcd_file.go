@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
 
 // dropBesideFile drops the settings that were given in addition to a file, and notes them. The note has the name of a
@@ -53,6 +56,16 @@ func (r *etcdReader) refuseLostChecks(dropped map[string]string) {
 			r.problems = append(r.problems, dropped[name]+": "+besideFile+", or remove it")
 		}
 	}
+}
+
+// refuseIgnoredData returns an error if a --data-dir that was dropped because of the file has okapi's data, and the
+// directory that counts has none.
+func refuseIgnoredData(ignored, used string) error {
+	hasData := func(dir string) bool { return exists(filepath.Join(FindDataFolder(dir), cluster.IdentityFile)) }
+	if ignored == "" || !hasData(ignored) || hasData(used) {
+		return nil
+	}
+	return fmt.Errorf("%s has okapi's data, and %s has none, but the data-dir outside the file %s", ignored, used, besideFile)
 }
 
 // readFile reads the configuration file.
