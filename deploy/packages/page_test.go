@@ -20,13 +20,21 @@ func (m *machine) takeOver(t *testing.T, file string) {
 		page := "../../docs/moving-" + server + ".md"
 		commands, unit := pagetest.Named(t, page, server+"-commands"), pagetest.Named(t, page, server+"-unit")
 		m.do("sh", "-ec", "cd /root\n"+commands)
-		m.do("sh", "-ec", "mkdir -p /etc/systemd/system/okapi.service.d; printf %s \"$0\" >/etc/systemd/system/okapi.service.d/override.conf; systemctl daemon-reload; systemctl restart okapi", unit)
+		m.do("sh", "-ec", "mkdir -p /etc/systemd/system/okapi.service.d; printf %s \"$0\" >/etc/systemd/system/okapi.service.d/override.conf; systemctl daemon-reload; systemctl enable --now okapi", unit)
 	}
 
 	m.do("rm", "-rf", "/var/lib/okapi") // left by the .rpm
-	m.do("systemctl", "start", "etcd")
+	m.do("rm", "-f", "/etc/systemd/system/multi-user.target.wants/okapi.service")
+	m.installBesideOther("a stopped etcd", file)
+	m.do("sh", "-ec", "dpkg --purge okapi; systemctl disable etcd")
+	busy := m.listen("127.0.0.1:2181")
+	m.installBesideOther("a listener on ZooKeeper's port", file)
+	busy.Close()
+	m.do("sh", "-ec", "dpkg --purge okapi; systemctl enable --now etcd")
 	m.do("etcdctl", "put", "greeting", "hello")
-	m.do("dpkg", "--install", file)
+	m.installBesideOther("a running etcd", file)
+	m.do("dpkg", "--install", file) // as an upgrade
+	m.wantDisabled("after an upgrade")
 	follow("etcd")
 	if got := m.do("etcdctl", "get", "greeting", "--print-value-only"); got != "hello" {
 		t.Errorf("okapi in the place of etcd has %q", got)
@@ -45,6 +53,22 @@ func (m *machine) takeOver(t *testing.T, file string) {
 	m.do("systemctl", "restart", "okapi")
 	if got, _, err := c.zk.Children("/"); err != nil || !cmp.Equal(want, got, cmpopts.SortSlices(strings.Compare)) {
 		t.Errorf("without ZooKeeper's packages, okapi has the znodes %v (%v), want %v", got, err, want)
+	}
+}
+
+// installBesideOther installs the package, which must leave the ports to another server.
+func (m *machine) installBesideOther(what, file string) {
+	m.t.Helper()
+	if said := m.do("dpkg", "--install", file); !strings.Contains(said, "okapi is not enabled") {
+		m.t.Errorf("beside %s, the package says: %s", what, said)
+	}
+	m.wantDisabled("beside " + what)
+}
+
+func (m *machine) wantDisabled(when string) {
+	m.t.Helper()
+	if state, _ := m.run("sh", "-c", "systemctl is-enabled okapi; systemctl is-active okapi"); state != "disabled\ninactive" {
+		m.t.Errorf("%s, okapi is %q", when, state)
 	}
 }
 
