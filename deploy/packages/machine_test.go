@@ -48,7 +48,7 @@ func newMachine(t *testing.T) *machine {
 	// Programs find localhost here, because there is no name server.
 	m.must(exec.Command("sh", "-ec", "echo 127.0.0.1 localhost >>"+m.root+"/etc/hosts"))
 	m.boot()
-	m.do("systemctl", "stop", "etcd")
+	m.do("systemctl", "disable", "--now", "etcd")
 	return m
 }
 

@@ -81,11 +81,11 @@ func TestPackages(t *testing.T) {
 	}
 }
 
-// installWhilePortIsBusy installs a package while another program uses one of okapi's ports. The package manager must
+// installWhilePortIsBusy installs a package while another program uses okapi's peer port. The package manager must
 // succeed, and okapi must serve when the port is free.
 func (m *machine) installWhilePortIsBusy(with manager, file string) {
 	m.t.Helper()
-	busy := m.listen("127.0.0.1:2379")
+	busy := m.listen("127.0.0.1:2380")
 	defer busy.Close()
 	said := m.do(append(with.install, file)...)
 	m.t.Logf("%s says: %s", with.install[0], said)

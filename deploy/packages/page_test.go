@@ -25,6 +25,7 @@ func (m *machine) takeOver(t *testing.T, file string) {
 
 	m.do("rm", "-rf", "/var/lib/okapi") // left by the .rpm
 	m.do("rm", "-f", "/etc/systemd/system/multi-user.target.wants/okapi.service")
+	m.do("systemctl", "enable", "etcd")
 	m.installBesideOther("a stopped etcd", file)
 	m.do("sh", "-ec", "dpkg --purge okapi; systemctl disable etcd")
 	busy := m.listen("127.0.0.1:2181")
