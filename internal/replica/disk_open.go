@@ -60,9 +60,11 @@ func (d *Disk) NewStore() *apply.Store {
 
 // DiskOptions say where the durable part of a member is, and which member it is.
 type DiskOptions struct {
-	FS       vfs.FS
-	Dir      string
-	Identity wal.Identity
+	// SkipsDigest accepts a snapshot whose digest differs. It is for a restore, never for a member.
+	SkipsDigest bool
+	FS          vfs.FS
+	Dir         string
+	Identity    wal.Identity
 	// Founders are the members that founded the cluster. A member that joins has none.
 	Founders []state.Member
 	// SegmentBytes is the size of a segment of the log; 0 is the default of wal.
@@ -86,7 +88,7 @@ func OpenDisk(o DiskOptions) (*Disk, error) {
 	}
 	// The snapshot is read first: opening the log changes files, and deletes damaged ones that the snapshot makes
 	// needless.
-	conf, err := d.readState(newest)
+	conf, err := d.readState(newest, o)
 	if err != nil {
 		return nil, err
 	}
@@ -186,11 +188,14 @@ func writeFirst(fs vfs.FS, dir string, m *state.Machine) error {
 }
 
 // readState loads the machine from a snapshot, and returns its configuration.
-func (d *Disk) readState(from snapshot.Info) (*raftpb.ConfState, error) {
+func (d *Disk) readState(from snapshot.Info, o DiskOptions) (*raftpb.ConfState, error) {
 	if err := snapshot.CheckCluster(d.FS, from.Name, d.Cluster, 0); err != nil {
 		return nil, err
 	}
 	m, conf, err := apply.ReadSnapshot(d.FS, from.Name, d.Seed)
+	if o.SkipsDigest {
+		m, err = state.SkipDigest(m, err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -76,7 +76,7 @@ func (a *snapshotter) maybeBegin(times uint64) {
 
 // A server that is alone has the only copy of its log, and one damaged byte there costs all writes since its newest
 // snapshot. So it writes one when a change has been in none for unsavedMSMax. That time grows by itself for each
-// bytesPerAge of live data, which bounds the wear of the disk.
+// bytesPerAge of data and history, which bounds the wear of the disk.
 const (
 	unsavedMSMax = 3_600_000
 	bytesPerAge  = 256 << 20
@@ -88,9 +88,12 @@ func (a *snapshotter) maybeBeginByAge() {
 	if r.store.Seq() <= saved || r.monotonicMS() < a.ageDueAt || len(r.store.Members().Voters()) != 1 || !wait.IsClosed(r.Serving()) {
 		return
 	}
-	var changedMS int64
-	r.store.Read(func(v state.View) { changedMS = v.TimeAfter(saved) })
-	age, limit := r.wallMS()-changedMS, unsavedMSMax*int64(1+a.liveBytes()/bytesPerAge)
+	var changedMS, bytes int64
+	r.store.Read(func(v state.View) { changedMS, bytes = v.TimeAfter(saved), v.Sizes().Plain+v.Sizes().Tree })
+	if space := a.archiveSpace(); space > 0 && bytes > space/4 { // It would displace the history, or not fit at all.
+		return
+	}
+	age, limit := r.wallMS()-changedMS, unsavedMSMax*(1+bytes/bytesPerAge)
 	if max(age, -age) >= limit && a.beginNow() { // The clock may have been set back.
 		a.ageDueAt = r.monotonicMS() + unsavedMSMax // The time of the state may stay far from it.
 	}
@@ -157,11 +160,16 @@ const partBytesMin = 4 << 20
 // fillsPart tells whether log with an edit may take an eighth of the archive's space. History goes in whole parts, so
 // a large one would end the undo. Less log than half the state is not worth a snapshot.
 func (a *snapshotter) fillsPart(logged uint64) bool {
-	space := cmp.Or(a.r.opts.ArchiveBytes, a.r.diskSpace.free.Load()/archive.DiskPart)
+	space := a.archiveSpace()
 	if a.r.opts.ArchiveAge == 0 || space <= 0 || logged < uint64(max(space/8, partBytesMin)) {
 		return false
 	}
 	return a.r.store.LastEdit() > a.r.store.Saved().Index && logged >= a.liveBytes()/2
+}
+
+// archiveSpace is how many bytes the history on disk may take; not above 0 if that is unknown.
+func (a *snapshotter) archiveSpace() int64 {
+	return cmp.Or(a.r.opts.ArchiveBytes, a.r.diskSpace.free.Load()/archive.DiskPart)
 }
 
 func (a *snapshotter) liveBytes() uint64 {

@@ -338,12 +338,19 @@ func TestInstalledSnapshotCountsAsOlder(t *testing.T) {
 }
 
 // TestSnapshotByAge: a member that is alone has each change in a snapshot after an hour, even if it restarts or stays
-// busy meanwhile. Without changes it writes none. Members of a cluster write none either.
+// busy meanwhile. Without changes it writes none. Nor do members of a cluster, or one with too little space.
 func TestSnapshotByAge(t *testing.T) {
-	for members, want := range map[uint64]bool{1: true, 2: false} {
+	for _, with := range []struct {
+		members uint64
+		space   int64
+		want    bool
+	}{{1, 1 << 30, true}, {2, 1 << 30, false}, {1, 100, false}} {
+		members, want := with.members, with.want
 		synctest.Test(t, func(t *testing.T) {
 			c := &cluster{t: t, founders: members, disks: map[uint64]*vfs.Mem{}, members: map[uint64]*running{}}
-			c.changeOptions = func(o *Options) { o.TickMS, o.ReapInterval, o.SnapshotBytes = 500, time.Minute, 1<<30 }
+			c.changeOptions = func(o *Options) {
+				o.TickMS, o.ReapInterval, o.SnapshotBytes, o.ArchiveBytes = 500, time.Minute, 1<<30, with.space
+			}
 			defer c.found()()
 			time.Sleep(time.Minute)
 			if _, err := c.propose(1, command.Caller{}, &command.SetLevel{Level: command.LevelEdits}); err != nil {

@@ -282,24 +282,32 @@ func (s corruptSink) Record(kind uint8, data []byte) error {
 	return s.Sink.Record(kind, bytes.ReplaceAll(data, []byte("right"), []byte("wrong")))
 }
 
-// TestRestoreWithWrongDigest: a snapshot of corrupt data is refused, unless --skip-hash-check is set.
+// TestRestoreWithWrongDigest: a snapshot of corrupt data is refused, as a file or in a data directory, unless
+// --skip-hash-check is set.
 func TestRestoreWithWrongDigest(t *testing.T) {
 	t.Parallel()
-	in, dir := state.NewImport(1), t.TempDir()
-	errRow := in.Row(&state.KeyValue{Key: "k", Value: []byte("right"), CreateRevision: 2, ModRevision: 2, Version: 1}, false)
-	m := in.Done(-1, 0)
-	meta := apply.SnapshotMeta(m.View(), nil)
-	file, err := snapshot.Create(vfs.OS(), dir, meta)
-	if err := errors.Join(errRow, err, m.Export(m.View(), corruptSink{file}), file.Commit()); err != nil {
+	cfg := load(t, "data-dir="+t.TempDir())
+	if err := boot.Restore(cfg, config.Backup{Path: snapshotOf(t, "right")}, io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	cfg, from := load(t, "data-dir="+t.TempDir()), config.Backup{Path: snapshot.Name(dir, meta.Index, meta.Term)}
-	if err := boot.Restore(cfg, from, io.Discard); err == nil || !strings.Contains(err.Error(), "with --skip-hash-check") {
-		t.Fatalf("without the flag: %v", err)
+	names, _ := filepath.Glob(cfg.DataDir + "/snap/*.snap")
+	m, conf, err := apply.ReadSnapshot(vfs.OS(), names[0], 1)
+	if err != nil {
+		t.Fatal(err)
 	}
-	var out bytes.Buffer
-	from.SkipHashCheck = true
-	if err := boot.Restore(cfg, from, &out); err != nil || !strings.Contains(out.String(), "1 keys") || !strings.Contains(out.String(), "may be wrong") {
-		t.Errorf("with the flag: %v, it says %q", err, &out)
+	file, err := snapshot.Create(vfs.OS(), cfg.DataDir+"/snap", apply.SnapshotMeta(m.View(), conf))
+	if err := errors.Join(err, m.Export(m.View(), corruptSink{file}), file.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{names[0], cfg.DataDir} {
+		cfg, from := load(t, "data-dir="+t.TempDir()), config.Backup{Path: path}
+		if err := boot.Restore(cfg, from, io.Discard); err == nil || !strings.Contains(err.Error(), "with --skip-hash-check") {
+			t.Fatalf("%s without the flag: %v", path, err)
+		}
+		var out bytes.Buffer
+		from.SkipHashCheck = true
+		if err := boot.Restore(cfg, from, &out); err != nil || !strings.Contains(out.String(), "1 keys") || !strings.Contains(out.String(), "may be wrong") {
+			t.Errorf("%s with the flag: %v, it says %q", path, err, &out)
+		}
 	}
 }

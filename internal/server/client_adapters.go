@@ -93,6 +93,9 @@ func (r etcdReplica) FreeMemory() { host.FreeMemory(r.freeing) }
 
 // Backup implements etcd.Maintenance.
 func (r etcdReplica) Backup(ctx context.Context) (etcd.Backup, error) {
+	if r.Store().IsCorrupt() && !r.MayBeLastCopy() {
+		return nil, state.ErrCorrupt
+	}
 	release, err := r.files.Take(ctx)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -54,8 +55,17 @@ func TestCorruptMemory(t *testing.T) {
 	if answer := ask("status"); !strings.Contains(answer.Out, "are corrupt") {
 		t.Errorf("the status: %v", answer)
 	}
+	if file, err := dialFrom(t, m).Snapshot(t.Context()); err == nil {
+		if _, err := io.Copy(io.Discard, file); err == nil {
+			t.Error("a member with corrupt data sends a snapshot in etcd's format")
+		}
+		file.Close()
+	}
 	restored := t.TempDir()
-	tools.RunOkapi(t, "snapshot", "restore", automatic, "--skip-hash-check", "--data-dir", restored)
+	answer := tools.RunOkapi(t, "snapshot", "restore", automatic, "--skip-hash-check", "--data-dir", restored)
+	if !strings.Contains(answer.Out, "may be wrong") {
+		t.Errorf("a restore without digests: %v", answer)
+	}
 	if answer := tools.RunOkapi(t, "get", "key:replaced", "--from", restored); answer.Out != "new" {
 		t.Errorf("after a restore without digests: %v", answer)
 	}

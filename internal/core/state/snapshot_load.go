@@ -21,6 +21,14 @@ func (DigestError) Error() string { return "compare digest: " + ErrSnapshot.Erro
 // Unwrap returns ErrSnapshot.
 func (DigestError) Unwrap() error { return ErrSnapshot }
 
+// SkipDigest takes the results of a load, and accepts a DigestError.
+func SkipDigest(m *Machine, err error) (*Machine, error) {
+	if differs, is := errors.AsType[DigestError](err); is {
+		return differs.Machine, nil
+	}
+	return m, err
+}
+
 // Source returns the records of a snapshot, in the order in which Export wrote them.
 type Source interface {
 	// Next returns the next record, whose data Load does not keep. An error ends the load.

@@ -196,6 +196,7 @@ type Records interface {
 }
 
 // Load loads the machine and the configuration from an open snapshot with this name. The seed is for state.Load.
+// With a state.DigestError, it returns the configuration too.
 func Load(r Records, name string, seed uint64) (*state.Machine, *raftpb.ConfState, error) {
 	conf, err := decodeConf(r.Meta().Payload)
 	if err != nil {
@@ -203,7 +204,7 @@ func Load(r Records, name string, seed uint64) (*state.Machine, *raftpb.ConfStat
 	}
 	m, err := state.Load(r, seed)
 	if err != nil {
-		return nil, nil, fmt.Errorf("load %s: %w", name, err)
+		return nil, conf, fmt.Errorf("load %s: %w", name, err)
 	}
 	if _, _, err := r.Next(); err != io.EOF {
 		return nil, nil, fmt.Errorf("load %s: %w after the last record", name, errors.Join(err, errTrailing))

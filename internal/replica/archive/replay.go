@@ -20,6 +20,8 @@ type Replay struct {
 	Seed uint64
 	// CheckMemory is called while the state grows. Its error ends the replay. It may be nil.
 	CheckMemory func(more int64) error
+	// SkipsDigests accepts a snapshot or log whose digest differs.
+	SkipsDigests bool
 
 	// Machine and Applier are set by Load.
 	Machine *state.Machine
@@ -47,6 +49,9 @@ func (r *Replay) Load(ctx context.Context, file *snapshot.Reader, name string, i
 		stopped = r.grow(ctx, bytes)
 		return stopped
 	}}, name, r.Seed)
+	if r.SkipsDigests {
+		machine, err = state.SkipDigest(machine, err)
+	}
 	if err != nil {
 		return cmp.Or(stopped, err)
 	}
@@ -75,7 +80,7 @@ func (r *Replay) Run(ctx context.Context, entries Pages, end apply.Point, step f
 		}
 		return ctx.Err()
 	})
-	if now := apply.PointOf(r.Machine); err == nil && end.Digest != 0 && (now.Index != end.Index || now.Digest != end.Digest) {
+	if now := apply.PointOf(r.Machine); err == nil && end.Digest != 0 && (now.Index != end.Index || now.Digest != end.Digest && !r.SkipsDigests) {
 		err = ErrDigest
 	}
 	return err

@@ -46,7 +46,7 @@ type replayPlan struct {
 
 // replayTo returns the state at a target, which is within the snapshot and the files of a plan.
 func (s Series) replayTo(ctx context.Context, target Target, plan replayPlan, seed uint64) (*state.Machine, error) {
-	empty := archive.Replay{Seed: seed, CheckMemory: s.checkMemory}
+	empty := archive.Replay{Seed: seed, CheckMemory: s.checkMemory, SkipsDigests: s.SkipsDigests}
 	r := replay{Replay: empty, series: s, target: target}
 	r.times.At = target.TimeMS
 	err := r.run(ctx, plan)
@@ -88,7 +88,7 @@ func (r *replay) run(ctx context.Context, plan replayPlan) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err == nil, r.series.SkipsDigests && errors.Is(err, archive.ErrDigest):
+		case err == nil:
 			good, unconfirmed = f, nil
 			continue
 		}

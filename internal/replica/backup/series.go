@@ -24,7 +24,7 @@ type Place struct {
 	Keys *bucket.Keys
 	// Location is the bucket as the user names it.
 	Location string
-	// SkipsDigests has a restore apply files of the log whose digests differ.
+	// SkipsDigests is for archive.Replay.
 	SkipsDigests bool
 	// checkMemory is for archive.Replay.
 	checkMemory func(more int64) error

@@ -99,9 +99,9 @@ func readOwnBackup(from config.Backup) (m *state.Machine, notes []string, err er
 	}
 	switch info, missing := os.Stat(from.Path); {
 	case HasSeries(from.Path):
-		return readSeries(from)
+		return checkDigests(from, readSeries)
 	case missing != nil || info.IsDir():
-		return readMember(from.Path)
+		return checkDigests(from, readMember)
 	case snapshot.Is(vfs.ReadOnly(), from.Path):
 		m, err = apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
 	default:

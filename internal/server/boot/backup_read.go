@@ -18,7 +18,9 @@ import (
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
+	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
+	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
@@ -27,7 +29,7 @@ import (
 // three, or a place that members write backups to. notes say what the backup lacks.
 func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error) {
 	if HasSeries(from.Path) {
-		return readSeries(from)
+		return checkDigests(from, readSeries)
 	}
 	from = withZooKeeperDirs(from)
 	if zkfile.IsDataDir(from.Path) || from.InPlace { // In place, the dataDir may have been replaced by an empty one.
@@ -41,10 +43,10 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 		if mayTakeOver(cluster.Directory{FS: vfs.ReadOnly(), Path: folder}) {
 			return readEtcd(config.DataDirOf(folder))
 		}
-		return readMember(from.Path)
+		return checkDigests(from, readMember)
 	}
 	if snapshot.Is(vfs.ReadOnly(), from.Path) {
-		return readOwnFile(from)
+		return checkDigests(from, readOwnFile)
 	}
 	if zkfile.IsSnapshot(from.Path) {
 		content, err := os.ReadFile(from.Path)
@@ -70,20 +72,29 @@ func ReadBackup(from config.Backup) (m *state.Machine, notes []string, err error
 	return m, notes, nil
 }
 
-// skipHashAdvice is for a backup whose checksums are right, and whose digest is not.
-const skipHashAdvice = "The member may have had corrupt memory. Without a better backup, run okapi snapshot restore with --skip-hash-check"
+// checkDigests reads a backup of okapi. read skips digests if it gets SkipHashCheck, which happens only if the user has
+// set that and nothing else works.
+func checkDigests(from config.Backup, read func(config.Backup) (*state.Machine, []string, error)) (*state.Machine, []string, error) {
+	strict := from
+	strict.SkipHashCheck = false
+	m, notes, err := read(strict)
+	switch {
+	case !errors.As(err, new(state.DigestError)) && !errors.Is(err, archive.ErrDigest):
+		return m, notes, err
+	case !from.SkipHashCheck:
+		return nil, nil, fmt.Errorf("%w. The member may have had corrupt memory. Without a better backup, run okapi snapshot restore with --skip-hash-check", err)
+	}
+	m, notes, err = read(from)
+	return m, append(notes, "warning: the backup does not match its digest, so some data may be wrong"), err
+}
 
 // readOwnFile reads a backup file or snapshot of okapi.
 func readOwnFile(from config.Backup) (*state.Machine, []string, error) {
 	m, err := apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
-	differs, is := errors.AsType[state.DigestError](err)
-	switch {
-	case !is:
-		return m, WarnIncomplete(m), err
-	case !from.SkipHashCheck:
-		return nil, nil, fmt.Errorf("%w. %s", err, skipHashAdvice)
+	if from.SkipHashCheck {
+		m, err = state.SkipDigest(m, err)
 	}
-	return differs.Machine, append(WarnIncomplete(differs.Machine), "warning: the file does not match its digest, so some data may be wrong"), nil
+	return m, WarnIncomplete(m), err
 }
 
 // withZooKeeperDirs returns the backup that a user means: see zkfile.Named.
@@ -154,10 +165,10 @@ func readEtcd(name string) (*state.Machine, []string, error) {
 
 // readMember reads the whole state from the data directory of a member, as the member would at its start. The member
 // must not run. Nothing in the directory changes: the repairs of a start are made to a copy of the log in memory.
-func readMember(name string) (*state.Machine, []string, error) {
-	folder := config.FindDataFolder(name)
+func readMember(from config.Backup) (*state.Machine, []string, error) {
+	name, folder := from.Path, config.FindDataFolder(from.Path)
 	rescued := cluster.Directory{FS: vfs.ReadOnly(), Path: folder}.RescuedBackups()
-	source, err := openMember(folder, unchanged(folder))
+	source, err := openMemberWith(replica.DiskOptions{FS: unchanged(folder), Dir: folder, SkipsDigest: from.SkipHashCheck})
 	if err != nil && len(rescued) > 0 && !errors.Is(err, vfs.ErrLocked) {
 		return nil, nil, fmt.Errorf("%w. This directory also has a backup, which may be older or newer: okapi snapshot status %s", err, rescued[0].Path)
 	}

@@ -2,13 +2,11 @@ package boot
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/disk/bucket"
-	"github.com/okapi-kv/okapi/internal/replica/archive"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
@@ -35,9 +33,6 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 		return nil, nil, err
 	}
 	r, err := series.Restore(context.Background(), from.Target, cluster.RandomID())
-	if errors.Is(err, archive.ErrDigest) {
-		return nil, nil, fmt.Errorf("%w. %s", err, skipHashAdvice)
-	}
 	if err != nil {
 		return nil, nil, err
 	}

@@ -27,6 +27,10 @@ func (m *startingMember) openDisk() error {
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w: give this user read and write access to all of --data-dir %s", err, m.Config.DataDir)
 	}
+	if errors.As(err, new(state.DigestError)) {
+		return fmt.Errorf("%w. This member may have had corrupt memory. In a cluster, replace it. If it is alone, run: "+
+			"okapi snapshot restore %s --skip-hash-check --data-dir NEW", err, m.Directory.Path)
+	}
 	if err != nil {
 		return err
 	}
@@ -82,7 +86,13 @@ func (m *startingMember) countStart() (err error) {
 
 // openMember opens the data directory of a member that does not run. The caller closes the member.
 func openMember(name string, fsys vfs.FS) (*startingMember, error) {
-	m := &startingMember{Member: Member{Directory: cluster.Directory{FS: fsys, Path: name}}}
+	return openMemberWith(replica.DiskOptions{FS: fsys, Dir: name})
+}
+
+// openMemberWith is openMember with options for openDisk.
+func openMemberWith(o replica.DiskOptions) (*startingMember, error) {
+	name := o.Dir
+	m := &startingMember{Member: Member{Directory: cluster.Directory{FS: o.FS, Path: name}}}
 	if err := m.Directory.RefuseSharedLog(); err != nil {
 		return nil, err
 	}
@@ -98,7 +108,7 @@ func openMember(name string, fsys vfs.FS) (*startingMember, error) {
 		err = fmt.Errorf("%s: %w", name, cluster.ErrNoIdentity)
 	}
 	if err == nil {
-		m.Disk, err = openDisk(m.Directory.FS, name, m.Identity)
+		m.Disk, err = openDisk(o, m.Identity)
 	}
 	if err != nil && m.Directory.IsRetiring() && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, vfs.ErrLocked) {
 		err = fmt.Errorf("the member of %s was interrupted while it replaced its data, as for --force-new-cluster: its next start finishes that", name)
@@ -110,11 +120,10 @@ func openMember(name string, fsys vfs.FS) (*startingMember, error) {
 	return m, nil
 }
 
-// openDisk opens the data of an existing member.
-func openDisk(fsys vfs.FS, name string, id cluster.Identity) (*replica.Disk, error) {
-	return replica.OpenDisk(replica.DiskOptions{
-		FS: fsys, Dir: name, Identity: wal.Identity{ClusterID: id.ClusterID, MemberID: id.MemberID}, Feature: command.LevelNewest, Seed: cluster.RandomID(),
-	})
+// openDisk opens the data of an existing member. o says where they are.
+func openDisk(o replica.DiskOptions, id cluster.Identity) (*replica.Disk, error) {
+	o.Identity, o.Feature, o.Seed = wal.Identity{ClusterID: id.ClusterID, MemberID: id.MemberID}, command.LevelNewest, cluster.RandomID()
+	return replica.OpenDisk(o)
 }
 
 // replayed returns the state in the data directory, which the caller has locked. It does not change the files.
@@ -132,5 +141,5 @@ func readDisk(d cluster.Directory, id cluster.Identity) (*replica.Disk, error) {
 	if d.IsEmpty(cluster.SnapshotFolder) {
 		return nil, fmt.Errorf("the data in %s are empty, because the first start of this member was interrupted", d.Path)
 	}
-	return openDisk(unchanged(d.Path), d.Path, id)
+	return openDisk(replica.DiskOptions{FS: unchanged(d.Path), Dir: d.Path}, id)
 }
