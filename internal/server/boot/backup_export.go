@@ -13,8 +13,6 @@ import (
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
 	"github.com/okapi-kv/okapi/internal/interop/zkfile"
-	"github.com/okapi-kv/okapi/internal/replica/apply"
-	"github.com/okapi-kv/okapi/internal/replica/cluster"
 	"github.com/okapi-kv/okapi/internal/support/telemetry"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
@@ -103,10 +101,9 @@ func readOwnBackup(from config.Backup) (m *state.Machine, notes []string, err er
 	case missing != nil || info.IsDir():
 		return checkDigests(from, readMember)
 	case snapshot.Is(vfs.ReadOnly(), from.Path):
-		m, err = apply.ReadBackup(vfs.ReadOnly(), from.Path, cluster.RandomID())
+		return readOwnFile(from)
 	default:
-		err = fmt.Errorf("%s is not a backup of okapi: "+
+		return nil, nil, fmt.Errorf("%s is not a backup of okapi: "+
 			"name a file from okapi snapshot save, the destination of --backup-to, or the data directory of a stopped member", from.Path)
 	}
-	return m, WarnIncomplete(m), err
 }

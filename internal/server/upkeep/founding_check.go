@@ -53,7 +53,7 @@ func (m *Member) runFoundingCheck(core context.Context) error {
 // canFoundAgain reports whether this member founds a cluster with the same founders if it starts without data. With
 // other flags, it could found one alone.
 func (m *Member) canFoundAgain() bool {
-	discovers := m.Config.StatefulSet+m.Config.DiscoveryToken+m.Config.DiscoverySRV != "" // Then only a start without data finds the founders.
+	discovers := m.Config.StatefulSet != "" || m.Config.DiscoveryFlag() != "" // Then only a start without data finds the founders.
 	return m.Config.InitialClusterState == config.StateNew && (discovers || m.Founding.ClusterID == m.Agreed.Derived)
 }
 
