@@ -8,6 +8,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
+	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
 // corrupt writes the key k, and flips a bit of its value in the memory of a member.
@@ -50,4 +51,25 @@ func TestCorruptStateIsNotSaved(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestCorruptLeaderTransfers: a new member needs a snapshot, which a corrupt leader cannot write.
+func TestCorruptLeaderTransfers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, stop := newCluster(t, 3)
+		defer stop()
+		id := c.leader()
+		right := c.corrupt(id)
+		c.change(id, state.OK, add(4, command.Learner))
+		c.disks[4] = vfs.NewMem(4)
+		c.start(4)
+		time.Sleep(time.Minute)
+		if c.leader() == id {
+			t.Fatal("the corrupt member still leads")
+		}
+		c.catchUp(4)
+		if got := c.valueAt(4); got != right {
+			t.Errorf("the new member has %q, want %q", got, right)
+		}
+	})
 }

@@ -43,6 +43,8 @@ type snapshotter struct {
 	fs vfs.FS
 	// retryAt is the MonotonicMS at which a failed snapshot is due again; 0 if the last one did not fail.
 	retryAt atomic.Int64
+	// failure is the error of the last snapshot; nil if it was written.
+	failure atomic.Pointer[error]
 	// taken is the index of the newest snapshot that was written here. The Node gets it a moment later.
 	taken atomic.Uint64
 	// written is Log.Written when the last snapshot began. It is negative while the log from before the start counts.
@@ -118,10 +120,10 @@ func (a *snapshotter) hashDue() {
 // beginAfter begins a snapshot. It does nothing if one with an index above known was written, or if one is being
 // written or has just failed. While the Node still needs a snapshot, it asks again several times a second.
 func (a *snapshotter) beginAfter(known uint64) {
+	a.isAwaited.Store(a.taken.Load() <= known)
 	if a.r.monotonicMS() < a.retryAt.Load() {
 		return
 	}
-	a.isAwaited.Store(a.taken.Load() <= known)
 	select {
 	case a.begin <- known:
 	default:
@@ -250,17 +252,11 @@ func (a *snapshotter) writeTo(ctx context.Context, fs vfs.FS) {
 		return
 	}
 	if err != nil {
-		a.r.noteFailedSnapshot(err)
-		if errors.Is(err, state.ErrCorrupt) {
-			a.r.opts.Logger.Error("snapshot not written, because the data in memory are corrupt: okapi keeps the log and tries again",
-				"procedure", version.Docs+"operating/damage.md#corrupt-memory")
-		} else if !a.r.HasLastCopy() { // KeepLastCopy has logged the cause and the procedure.
-			a.r.opts.Logger.Error("snapshot not written: free some disk space, or check the disk; okapi keeps the log and tries again", "error", err)
-		}
-		a.retryAt.Store(a.r.monotonicMS() + a.retryPauseMS())
+		a.fail(err)
 		return
 	}
 	a.retryAt.Store(0)
+	a.failure.Store(nil)
 	took := a.r.opts.Clock.Now().Sub(start)
 	a.r.opts.Metrics.SnapshotWritten.Observe(took.Seconds())
 	a.r.archiveLog() // The log may be dropped when the Node knows of the snapshot.
@@ -271,6 +267,30 @@ func (a *snapshotter) writeTo(ctx context.Context, fs vfs.FS) {
 		done.BackupFrom = max(sent, previous+1)
 	}
 	a.r.inbox.put(done)
+}
+
+// fail reports a snapshot that could not be written, and schedules the next try.
+func (a *snapshotter) fail(err error) {
+	a.r.noteFailedSnapshot(err)
+	a.failure.Store(&err)
+	if errors.Is(err, state.ErrCorrupt) {
+		a.r.opts.Logger.Error("snapshot not written, because the data in memory are corrupt: okapi keeps the log and tries again",
+			"procedure", version.Docs+"operating/damage.md#corrupt-memory")
+		if a.isAwaited.Load() { // Another member may need it. If none does, a transfer gains nothing.
+			a.r.TransferLeadership(0)
+		}
+	} else if !a.r.HasLastCopy() { // KeepLastCopy has logged the cause and the procedure.
+		a.r.opts.Logger.Error("snapshot not written: free some disk space, or check the disk; okapi keeps the log and tries again", "error", err)
+	}
+	a.retryAt.Store(a.r.monotonicMS() + a.retryPauseMS())
+}
+
+// SnapshotFailure returns why this member could not write its last snapshot, or nil.
+func (r *Replica) SnapshotFailure() error {
+	if err := r.snapshots.failure.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // stop ends the writing of snapshots, because the state is wrong. It waits for one that is being written.

@@ -65,6 +65,9 @@ func (m *member) describeSelf(r *telemetry.Reading) api.MemberStatus {
 	out.Disk.Forgets, out.Disk.Former = m.replica.IsErasing(), m.formerData()
 	out.Disk.DamagedLog, out.Disk.LastCopy = m.replica.HasDamagedLog(), m.replica.HasLastCopy()
 	out.Corrupt = m.replica.Store().IsCorrupt()
+	if err := m.replica.SnapshotFailure(); err != nil {
+		out.Disk.SnapshotError = err.Error()
+	}
 	since, bytes := m.replica.PastSince()
 	if out.Disk.HistoryBytes = bytes; since > 0 {
 		out.Disk.HistorySince = time.UnixMilli(since).UTC()

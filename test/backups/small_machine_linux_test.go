@@ -300,6 +300,28 @@ func TestDeletedFilesLeaveSpaceToTheLog(t *testing.T) {
 	awaitText(t, "before", "get key:config --endpoints", s.start().Client)
 }
 
+// okapi status reports a snapshot that does not fit, until one is written.
+func TestStatusShowsFailedSnapshot(t *testing.T) {
+	if !harness.InMounts(t, tools) {
+		return
+	}
+	s := newSingle(t, "--disk-reserve", "32MiB")
+	disk := harness.MountMemory(s.Member, 600*mib)
+	s.start()
+	etcd, value := dialEtcd(t, s.Member), make([]byte, 1_000_000)
+	for i := range 40 {
+		_, _ = rand.Read(value) // never fails
+		put(t, etcd, fmt.Sprint("large", i), string(value))
+	}
+	isReported := func() bool {
+		return strings.Contains(said(t, "status --endpoints", s.Client), "cannot write a snapshot")
+	}
+	disk.Fill(20 * mib)
+	waittest.Until(t, "the status reports the snapshot", isReported)
+	disk.Empty()
+	waittest.Until(t, "the finding ends", func() bool { return !isReported() })
+}
+
 // A low disk takes few large writes, so there the snapshot does not wait for the reserve.
 func TestDeletedFilesOnLowDisk(t *testing.T) {
 	if !harness.InMounts(t, tools) {

@@ -97,6 +97,8 @@ type DiskStatus struct {
 	Forgets bool `json:"forgets,omitempty"`
 	// DamagedLog says that the member could not start again. It is replacing a damaged or deleted file.
 	DamagedLog bool `json:"damaged_log,omitempty"`
+	// SnapshotError says why the member could not write its last Raft snapshot.
+	SnapshotError string `json:"snapshot_error,omitempty"`
 	// LastCopy says that the member cannot replace lost files. Its memory may have the last copy of the data.
 	LastCopy bool `json:"last_copy,omitempty"`
 	// Former has the folders with data that the member has replaced. A relative path is in the data directory.

@@ -319,7 +319,10 @@ var ills = []scenario{
 	{"data of its own", func(r *Report) { r.Members[0].Status.Following = &api.Following{NotEmpty: true} }},
 	{"a replaced ZooKeeper without clients", func(r *Report) { r.Members[0].Status.Following = &api.Following{Unstopped: true} }},
 	{"damaged log", func(r *Report) { r.Members[0].Status.Disk.DamagedLog = true }},
-	{"corrupt memory", func(r *Report) { r.Members[0].Status.Corrupt = true }},
+	{"corrupt memory", func(r *Report) {
+		r.Members[0].Status.Corrupt, r.Members[0].Status.Disk.SnapshotError = true, "the data in this member's memory are corrupt"
+	}},
+	{"a snapshot fails", func(r *Report) { r.Members[0].Status.Disk.SnapshotError = "no space left on device" }},
 	{"last copy", func(r *Report) {
 		r.Cluster.DiskFull, r.Members[0].Status.Disk = true, api.DiskStatus{Low: true, DamagedLog: true, LastCopy: true}
 	}},

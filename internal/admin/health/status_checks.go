@@ -266,6 +266,10 @@ func checkDisks(r *Report) (found []Finding) {
 			found = append(found, newFinding(api.Critical, "", "The log of "+m.Label()+" is damaged.",
 				"Do not restart it until it has replaced the log. That needs free space and a quorum: see "+version.Docs+"operating/damage.md"))
 		}
+		if d.SnapshotError != "" && !m.Status.Corrupt { // checkData reports that.
+			found = append(found, newFinding(api.Warning, "", m.Label()+" cannot write a snapshot: "+d.SnapshotError,
+				"Its Raft log grows until it can. Free space, or check the disk: see "+version.Docs+"operating/disks.md"))
+		}
 		if d.Hangs && (!d.DamagedLog || !d.Low) { // With both, the log waits for space.
 			found = append(found, newFinding(api.Critical, "", "The disk of "+m.Label()+" does not answer.",
 				"Check the disk and its cable, controller or network: dmesg | tail -n 50", "dmesg | tail -n 50"))

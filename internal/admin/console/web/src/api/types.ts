@@ -569,6 +569,7 @@ export interface DiskStatus {
   history_bytes?: number;
   forgets?: boolean;
   damaged_log?: boolean;
+  snapshot_error?: string;
   last_copy?: boolean;
   former?: string[];
   syncs: number;
