@@ -101,7 +101,7 @@ func readOwnBackup(from config.Backup) (m *state.Machine, notes []string, err er
 	case missing != nil || info.IsDir():
 		return checkDigests(from, readMember)
 	case snapshot.Is(vfs.ReadOnly(), from.Path):
-		return readOwnFile(from)
+		return checkDigests(from, readOwnFile)
 	default:
 		return nil, nil, fmt.Errorf("%s is not a backup of okapi: "+
 			"name a file from okapi snapshot save, the destination of --backup-to, or the data directory of a stopped member", from.Path)
