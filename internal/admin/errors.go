@@ -266,7 +266,7 @@ func editWithoutResult(err error) *problemError {
 			Error: "the edit is larger than a request may be (--max-request-bytes): do it in several",
 		}}
 	case isReadOnly(err):
-		return &problemError{http.StatusConflict, Problem{Code: codeReadOnly, Error: "nothing was changed: " + err.Error()}}
+		return &problemError{http.StatusConflict, Problem{Code: api.CodeReadOnly, Error: "nothing was changed: " + err.Error()}}
 	case errors.Is(err, ErrEtcdRejected) && !o.MayHaveTakenEffect():
 		return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: "nothing was changed: " + err.Error()}}
 	case o == command.DiskFull:
@@ -280,10 +280,7 @@ func editWithoutResult(err error) *problemError {
 	return &problemError{http.StatusServiceUnavailable, Problem{Code: api.CodeNotDone, Error: fmt.Sprintf("nothing was changed: %v; try again", err)}}
 }
 
-const (
-	codeReadOnly = "read-only"
-	codeDiskFull = "disk-full"
-)
+const codeDiskFull = "disk-full"
 
 // isReadOnly reports whether a follower has refused to forward a write. Such an error wraps the outcome.
 func isReadOnly(err error) bool {

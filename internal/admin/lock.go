@@ -93,7 +93,7 @@ func (t *lockRequest) refusalCode(err error) string {
 	case o == command.TooLarge:
 		return api.CodeTooLarge
 	case t.Begin && isReadOnly(err): // A holder tries for its whole TTL.
-		return codeReadOnly
+		return api.CodeReadOnly
 	case t.Begin && o == command.DiskFull:
 		return codeDiskFull
 	}

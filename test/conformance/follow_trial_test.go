@@ -96,7 +96,9 @@ func TestFollowReadOnly(t *testing.T) {
 	o.await("equal at revision", "follow status")
 	o.await("equal at zxid", "follow status")
 	for _, line := range []string{"put /b 1", "put key:b 1", "rm /a", "rm key:a", "rm -r /a --yes", "mv key:a key:b --yes", "cp /a /b --yes", "follow finish etcd", "follow finish zookeeper"} {
-		o.want("--follow-read-only", line)
+		if answer := o.run(line); !strings.Contains(answer.Messages, "--follow-read-only") || strings.Contains(answer.Messages, "to go on") {
+			t.Fatalf("okapi %s: %v", line, answer)
+		}
 	}
 	o.want("restart "+flagged.Name+" with", "follow finish etcd --dry-run")
 	if answer := tools.RunOkapi(t, append(o.args("lock key:l"), "--", "true")...); !strings.Contains(answer.Messages, "cannot be locked: okapi follows with") {

@@ -45,6 +45,7 @@ const (
 	CodeUnknownOutcome   = "unknown-outcome"   // the change may or may not have been made
 	CodeTimeout          = "timeout"           // there was no answer in time
 	CodeFollows          = "follows"           // the leader has refused a change of following, or it has failed
+	CodeReadOnly         = "read-only"         // okapi follows another server, and forwards no writes
 	// CodeUnreachable says that a request was for another member, which has not answered.
 	CodeUnreachable = "member-unreachable"
 )

@@ -31,7 +31,9 @@ func (p *changeFlags) copyItems(ctx context.Context, c *copier, from transfer.So
 	done, err := c.session.applyPlan("done", nil, func(report plan.Reporter) error { return c.plan.Apply(ctx, editor{c.into}, report) })
 	defer undoPrinter{p.confirm.cmd, c.session.errs, c.into, c.context}.print(ctx, done)
 	if err != nil {
-		fmt.Fprintln(c.session.errs, "to go on: give the same command again")
+		if mayGoOn(done, err) {
+			fmt.Fprintln(c.session.errs, "to go on: give the same command again")
+		}
 		return err
 	}
 	if p.confirm.asks() && c.planned.Overwrites > 0 && done.SkippedCount == len(done.Skipped) && !c.readsOnce {

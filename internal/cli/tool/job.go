@@ -87,7 +87,9 @@ func (j *job) carryOut(ctx context.Context, tell func(p *jobPlan, done *outcome)
 		}
 		done, err := j.applyPlan(j.did, rows, func(report plan.Reporter) error { return j.send(ctx, p, report) })
 		if rows == nil {
-			j.printRest(ctx, p, done)
+			if mayGoOn(done, err) {
+				j.printRest(ctx, p, done)
+			}
 			tell(p, done)
 		}
 		if changes += done.Changes(); err != nil {
@@ -128,6 +130,11 @@ func (j *job) send(ctx context.Context, p *jobPlan, report plan.Reporter) error 
 		return plan.ErrStopped
 	}
 	return fmt.Errorf("the member %w", client.ErrCutOff)
+}
+
+// mayGoOn is false if a read-only cluster has refused the first step of a job. It would refuse it again.
+func mayGoOn(done *outcome, err error) bool {
+	return done.Changes() > 0 || codeOf(err) != api.CodeReadOnly
 }
 
 // printRest says how to go on with a job that has ended early. Otherwise it names what others have written since the
