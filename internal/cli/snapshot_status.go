@@ -35,7 +35,7 @@ type backupStatus struct {
 // backupStatusCommand is "okapi snapshot status".
 func backupStatusCommand(p Program) *cobra.Command {
 	var output tool.OutputFlag
-	keyFile := ""
+	keyFile, skipsHashCheck := "", false
 	cmd := &cobra.Command{
 		Use:   "status BACKUP",
 		Short: "Check a backup, and show its size and time",
@@ -49,7 +49,9 @@ func backupStatusCommand(p Program) *cobra.Command {
 				return err
 			}
 			defer tool.ShowElapsed(cmd)()
-			opened, notes, err := p.OpenBackup(backupSource(tool.Backup{Name: client.ExpandHome(args[0]), KeyFile: keyFile}))
+			source := backupSource(tool.Backup{Name: client.ExpandHome(args[0]), KeyFile: keyFile})
+			source.SkipHashCheck = skipsHashCheck
+			opened, notes, err := p.OpenBackup(source)
 			if err != nil {
 				return err
 			}
@@ -71,6 +73,7 @@ func backupStatusCommand(p Program) *cobra.Command {
 	}
 	output.Add(cmd.Flags())
 	tool.AddKeyFlag(cmd.Flags(), &keyFile)
+	cmd.Flags().BoolVar(&skipsHashCheck, "skip-hash-check", false, "Accept an okapi backup whose digests differ.")
 	return cmd
 }
 

@@ -67,8 +67,8 @@ func FindDataFolder(dir string) string {
 	if noted := NotedFolder(dir); noted != "" {
 		return noted
 	}
-	if own := filepath.Join(dir, "okapi"); exists(filepath.Join(dir, "myid")) && exists(filepath.Join(own, cluster.IdentityFile)) {
-		return own // dir is the dataDir of a zoo.cfg.
+	if own := filepath.Join(dir, "okapi"); (HasRunIn(dir) || exists(filepath.Join(dir, "myid"))) && hasOkapiData(own) {
+		return own // dir is the dataDir of a zoo.cfg, or a copy of one.
 	}
 	if folder := CurrentFolder(usedFolder(dir)); exists(folder) {
 		return folder

@@ -43,6 +43,8 @@ type Disk struct {
 	Cut *wal.Cut
 	// Dropped is the damage to old segments of the log that were dropped; nil if there was none.
 	Dropped *wal.CorruptError
+	// Skipped is the error of the newest snapshot, if an older one was read.
+	Skipped error
 }
 
 // SnapshotDir is the folder of the snapshots.
@@ -62,6 +64,8 @@ func (d *Disk) NewStore() *apply.Store {
 type DiskOptions struct {
 	// SkipsDigest accepts a snapshot whose digest differs. It is for a restore, never for a member.
 	SkipsDigest bool
+	// MayUseOlder accepts an older snapshot if the newest is bad. It is for Replay, never for a member.
+	MayUseOlder bool
 	FS          vfs.FS
 	Dir         string
 	Identity    wal.Identity
@@ -78,6 +82,16 @@ type DiskOptions struct {
 // OpenDisk reads the data directory of a member. In an empty directory, a founder starts with the empty state. A member
 // that joins waits for the state from the leader.
 func OpenDisk(o DiskOptions) (*Disk, error) {
+	d, err := openNewest(o)
+	if o.MayUseOlder && IsBadSnapshot(err) {
+		if d = openOlder(o); d != nil {
+			d.Skipped, err = err, nil
+		}
+	}
+	return d, err
+}
+
+func openNewest(o DiskOptions) (*Disk, error) {
 	d := &Disk{FS: o.FS, Dir: o.Dir, Cluster: o.Identity.ClusterID, Seed: o.Seed, Feature: o.Feature}
 	if err := vfs.MakeFolder(o.FS, o.Dir); err != nil {
 		return nil, err
@@ -209,7 +223,7 @@ func (d *Disk) join(newest snapshot.Info, found *wal.Recovered, conf *raftpb.Con
 	mark := found.Mark
 	if mark.Index > newest.Index {
 		missing := snapshot.Name(d.SnapshotDir(), mark.Index, mark.Term)
-		return fmt.Errorf("%s lacks the snapshot of entry %d that the log builds on: %s is missing; replace this member", d.Dir, mark.Index, missing)
+		return fmt.Errorf("%s %w of entry %d that the log builds on: %s is missing; replace this member", d.Dir, errLacksSnapshot, mark.Index, missing)
 	}
 	if _, last := d.Log.Bounds(); newest.Index > mark.Index && last > 0 { // Only a cluster's first snapshot has the id 0.
 		if err := snapshot.CheckCluster(d.FS, newest.Name, d.Cluster); err != nil {

@@ -82,7 +82,7 @@ func checkDigests(from config.Backup, read func(config.Backup) (*state.Machine, 
 	case !errors.As(err, new(state.DigestError)) && !errors.Is(err, archive.ErrDigest):
 		return m, notes, err
 	case !from.SkipHashCheck:
-		return nil, nil, fmt.Errorf("%w. The member may have had corrupt memory. Without a better backup, run okapi snapshot restore with --skip-hash-check", err)
+		return nil, nil, fmt.Errorf("%w. The member may have had corrupt memory. Without a better backup, run okapi snapshot status or restore with --skip-hash-check", err)
 	}
 	m, notes, err = read(from)
 	return m, append(notes, "warning: the backup does not match its digest, so some data may be wrong"), err
@@ -168,7 +168,7 @@ func readEtcd(name string) (*state.Machine, []string, error) {
 func readMember(from config.Backup) (*state.Machine, []string, error) {
 	name, folder := from.Path, config.FindDataFolder(from.Path)
 	rescued := cluster.Directory{FS: vfs.ReadOnly(), Path: folder}.RescuedBackups()
-	source, err := openMemberWith(replica.DiskOptions{FS: unchanged(folder), Dir: folder, SkipsDigest: from.SkipHashCheck})
+	source, err := openMemberWith(replica.DiskOptions{FS: unchanged(folder), Dir: folder, SkipsDigest: from.SkipHashCheck, MayUseOlder: true})
 	if err != nil && len(rescued) > 0 && !errors.Is(err, vfs.ErrLocked) {
 		return nil, nil, fmt.Errorf("%w. This directory also has a backup, which may be older or newer: okapi snapshot status %s", err, rescued[0].Path)
 	}
@@ -183,8 +183,22 @@ func readMember(from config.Backup) (*state.Machine, []string, error) {
 	for _, b := range rescued {
 		notes = append(notes, "warning: "+b.Path+" may have writes that this directory lacks: compare both with okapi snapshot status")
 	}
+	if source.Disk.Skipped != nil {
+		notes = append(notes, "warning: the newest snapshot is damaged or missing, so an older one was used, with the whole log after it. "+
+			"No member can start on "+name+": restore it instead")
+	}
 	m, err := source.Disk.Replay()
-	return m, slices.Concat(notes, warnOldCopy(name, folder), warnStale(folder), WarnIncomplete(m)), err
+	return m, slices.Concat(notes, warnUnread(name, folder), warnOldCopy(name, folder), warnStale(folder), WarnIncomplete(m)), err
+}
+
+// warnUnread returns a note if a directory has the data of a second member, beside those in folder.
+func warnUnread(name, folder string) (notes []string) {
+	for _, other := range []string{filepath.Clean(name), filepath.Join(name, "okapi")} {
+		if info, err := os.Lstat(filepath.Join(other, cluster.IdentityFile)); err == nil && info.Mode().IsRegular() && absolute(other) != absolute(folder) {
+			notes = append(notes, "warning: this is the member in "+folder+". Another one has its data in "+other)
+		}
+	}
+	return notes
 }
 
 // unchanged returns a file system with which a data directory can be read as at a start, without any change to it.

@@ -3,10 +3,13 @@ package boot
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/disk/bucket"
+	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/zkfile"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
 )
@@ -32,6 +35,10 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	if err != nil {
 		return nil, nil, err
 	}
+	if from.Target.IsNewest() && hasServerData(from.Path) { // Only the backups can have been meant with a moment.
+		return nil, nil, fmt.Errorf("%s has both a server's data and automatic backups, and either may be newer. To read the backups, name %s. "+
+			"To read the server's data, move the backups to another directory", from.Path, series)
+	}
 	r, err := series.Restore(context.Background(), from.Target, cluster.RandomID())
 	if err != nil {
 		return nil, nil, err
@@ -50,6 +57,16 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	}
 	notes = append(notes, WarnIncomplete(r.Machine)...)
 	return r.Machine, append(notes, fmt.Sprintf("read %s up to %s", series, backup.Describe(r.Point))), nil
+}
+
+// hasServerData reports whether a path is the data directory of okapi, etcd or ZooKeeper, even a damaged one.
+func hasServerData(dir string) bool {
+	if bucket.IsS3(dir) {
+		return false
+	}
+	folder := config.FindDataFolder(dir)
+	return zkfile.IsDataDir(dir) || exists(etcdfile.Database(dir)) || exists(filepath.Join(folder, cluster.IdentityFile)) ||
+		exists(filepath.Join(folder, cluster.SnapshotFolder))
 }
 
 // checkTarget returns an error if the user has named a moment, and the backup has only one.

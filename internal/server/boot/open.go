@@ -27,12 +27,8 @@ func (m *startingMember) openDisk() error {
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w: give this user read and write access to all of --data-dir %s", err, m.Config.DataDir)
 	}
-	if errors.As(err, new(state.DigestError)) {
-		return fmt.Errorf("%w. This member may have had corrupt memory. In a cluster, replace it. If it is alone, run: "+
-			"okapi snapshot restore %s --skip-hash-check --data-dir NEW", err, m.Directory.Path)
-	}
 	if err != nil {
-		return err
+		return adviseRestore(err, m.Directory.Path)
 	}
 	m.Disk, m.Loading = disk, m.Clock.Now().Sub(began)
 	if err := m.loadCommitted(); err != nil {
@@ -141,5 +137,18 @@ func readDisk(d cluster.Directory, id cluster.Identity) (*replica.Disk, error) {
 	if d.IsEmpty(cluster.SnapshotFolder) {
 		return nil, fmt.Errorf("the data in %s are empty, because the first start of this member was interrupted", d.Path)
 	}
-	return openDisk(replica.DiskOptions{FS: unchanged(d.Path), Dir: d.Path}, id)
+	disk, err := openDisk(replica.DiskOptions{FS: unchanged(d.Path), Dir: d.Path}, id)
+	return disk, adviseRestore(err, d.Path)
+}
+
+// adviseRestore adds the next step to the error of a bad snapshot. A restore can use an older snapshot and the log.
+func adviseRestore(err error, dir string) error {
+	switch {
+	case errors.As(err, new(state.DigestError)):
+		return fmt.Errorf("%w. This member may have had corrupt memory. If the others have a quorum, replace it. If it has the only copy, run: "+
+			"okapi snapshot restore %s --skip-hash-check --data-dir NEW", err, dir)
+	case replica.IsBadSnapshot(err):
+		return fmt.Errorf("%w. If it has the only copy, first try: okapi snapshot restore %s --data-dir NEW", err, dir)
+	}
+	return err
 }

@@ -1,0 +1,74 @@
+package backups
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// wantSaid runs a command once, which must print all texts.
+func wantSaid(t *testing.T, line string, texts ...string) {
+	t.Helper()
+	got := said(t, line)
+	for _, text := range texts {
+		if !strings.Contains(got, text) {
+			t.Errorf("okapi %s: %s\nwant %q", line, got, text)
+		}
+	}
+}
+
+// Old automatic backups in a data directory do not hide its later writes.
+func TestBackupsInDataDirectory(t *testing.T) {
+	place := t.TempDir()
+	s := newSingle(t, "--backup-to", place).start()
+	s.put("key:a", "old")
+	awaitText(t, "old", "get key:a --from", place)
+	left := t.TempDir()
+	must(t, os.CopyFS(left, os.DirFS(place)))
+	s.put("key:a", "new")
+	s.Terminate()
+	must(t, os.CopyFS(s.DataDir, os.DirFS(left)))
+	series, _ := os.ReadDir(left)
+	inner := filepath.Join(s.DataDir, series[0].Name())
+	for _, line := range []string{"snapshot status ", "snapshot restore --data-dir " + t.TempDir() + " ", "get key:a --from "} {
+		wantSaid(t, line+s.DataDir, "has both a server's data and automatic backups", inner)
+	}
+	wantSaid(t, "get key:a --from "+inner, "old")
+	must(t, os.RemoveAll(inner))
+	wantSaid(t, "get key:a --from "+s.DataDir, "new")
+}
+
+// A copy of ZooKeeper's dataDir has okapi's data in a subdirectory, and maybe those of an unused server beside it.
+func TestCopyOfDataDirWithoutMyID(t *testing.T) {
+	unused, used := newSingle(t).start(), newSingle(t).start()
+	used.put("/a", "acknowledged")
+	unused.Terminate()
+	used.Terminate()
+	must(t, os.Rename(used.DataDir, filepath.Join(unused.DataDir, "okapi")))
+	must(t, os.WriteFile(filepath.Join(unused.DataDir, "okapi.location"), []byte("/was/here\n/was/here/okapi\n"), 0o600))
+	wantSaid(t, "get /a --from "+unused.DataDir, "acknowledged", "Another one has its data in")
+}
+
+// The only server has a damaged snapshot. The restore that its error names loses no write.
+func TestRestorePastDamagedSnapshot(t *testing.T) {
+	s := newSingle(t, "--snapshot-bytes", "1MiB").start()
+	etcd := dialEtcd(t, s.Member)
+	for i := range 20 {
+		put(t, etcd, fmt.Sprint("large", i), strings.Repeat("v", 100_000))
+	}
+	awaitLine(s, "snapshot written")
+	s.put("key:last", "acknowledged")
+	s.Terminate()
+	files, _ := filepath.Glob(s.DataDir + "/snap/*.snap")
+	must(t, os.Truncate(files[len(files)-1], 100))
+	restore := "snapshot restore " + s.DataDir + " --data-dir "
+	s.Start()
+	if err := s.WaitEnd(); err == nil || s.Logged("first try: okapi "+restore+"NEW") == "" {
+		t.Errorf("the start ends with %v, or lacks the advice", err)
+	}
+	restored := t.TempDir()
+	wantSaid(t, restore+restored, "21 keys", "an older one was used")
+	wantSaid(t, "get key:last --from "+restored, "acknowledged")
+}
