@@ -32,6 +32,10 @@ func TestBackupsInDataDirectory(t *testing.T) {
 	must(t, os.CopyFS(s.DataDir, os.DirFS(left)))
 	series, _ := os.ReadDir(left)
 	inner := filepath.Join(s.DataDir, series[0].Name())
+	second := inner[:len(inner)-16] + "0123456789abcdef"
+	must(t, os.CopyFS(second, os.DirFS(inner)))
+	wantSaid(t, "snapshot status "+s.DataDir, "has both a server's data and automatic backups", inner, second)
+	must(t, os.RemoveAll(second))
 	for _, line := range []string{"snapshot status ", "snapshot restore --data-dir " + t.TempDir() + " ", "get key:a --from "} {
 		wantSaid(t, line+s.DataDir, "has both a server's data and automatic backups", inner)
 	}
@@ -65,10 +69,25 @@ func TestRestorePastDamagedSnapshot(t *testing.T) {
 	must(t, os.Truncate(files[len(files)-1], 100))
 	restore := "snapshot restore " + s.DataDir + " --data-dir "
 	s.Start()
-	if err := s.WaitEnd(); err == nil || s.Logged("first try: okapi "+restore+"NEW") == "" {
+	if err := s.WaitEnd(); err == nil || s.Logged("before any backup: okapi "+restore+"NEW") == "" {
 		t.Errorf("the start ends with %v, or lacks the advice", err)
 	}
 	restored := t.TempDir()
 	wantSaid(t, restore+restored, "21 keys", "an older one was used")
 	wantSaid(t, "get key:last --from "+restored, "acknowledged")
+}
+
+// The only backup is in the directory into which a restore was interrupted. The advice keeps it.
+func TestInterruptedRestoreBesideItsBackup(t *testing.T) {
+	s, dir := newSingle(t).start(), t.TempDir()
+	s.put("key:a", "acknowledged")
+	file := filepath.Join(dir, "okapi.rescued.1.snap")
+	s.do("snapshot save", file)
+	restore := "snapshot restore " + file + " --data-dir " + dir
+	wantSaid(t, restore, "is ready")
+	must(t, os.Remove(dir+"/okapi.identity")) // A restore writes it last.
+	wantSaid(t, restore, `was interrupted: move its subdirectory "snap" elsewhere`)
+	must(t, os.Rename(dir+"/snap", t.TempDir()+"/snap"))
+	wantSaid(t, restore, "is ready")
+	wantSaid(t, "get key:a --from "+dir, "acknowledged")
 }

@@ -28,7 +28,7 @@ type CorruptError struct {
 
 // Error returns file, offset and reason, and what to do.
 func (e *CorruptError) Error() string {
-	kind, advice := "snapshot", "replace this member by a new one (okapi member replace); if this is the only member, restore a backup"
+	kind, advice := "snapshot", "replace this member by a new one (okapi member replace); if this is the only member, keep its data directory, and restore"
 	switch {
 	case e.Backup:
 		kind, advice = "backup", "use another backup"

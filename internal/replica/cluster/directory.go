@@ -92,7 +92,7 @@ func (e *OccupiedError) Error() string {
 	case e.Identified:
 		return fmt.Sprintf("data directory %s already holds a member: name another one, or move this one away first", e.Path)
 	case e.Unfinished:
-		return fmt.Sprintf("a restore into the data directory %s was interrupted (found %q): delete the directory and restore again", e.Path, e.Found)
+		return fmt.Sprintf("a restore into the data directory %s was interrupted: move its subdirectory %q elsewhere, and restore again", e.Path, e.Found)
 	case path.Base(e.Path) == "member" && (e.Found == "snap" || e.Found == "wal"):
 		return fmt.Sprintf("data directory %s seems to be a part of etcd's: set --data-dir to the directory that it is in, as for etcd", e.Path)
 	case e.Found == "snap" || e.Found == "wal":

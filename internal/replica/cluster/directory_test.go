@@ -360,7 +360,7 @@ func TestCreateWith(t *testing.T) {
 		t.Errorf("CreateWith = %v", err)
 	}
 	var occupied *OccupiedError
-	if _, err := d.Load(); !errors.As(err, &occupied) || !strings.Contains(err.Error(), `was interrupted (found "snap"): delete`) {
+	if _, err := d.Load(); !errors.As(err, &occupied) || !strings.Contains(err.Error(), `was interrupted: move its subdirectory "snap"`) {
 		t.Errorf("half filled, Load = %v", err)
 	}
 }

@@ -185,7 +185,7 @@ func readMember(from config.Backup) (*state.Machine, []string, error) {
 	}
 	if source.Disk.Skipped != nil {
 		notes = append(notes, "warning: the newest snapshot is damaged or missing, so an older one was used, with the whole log after it. "+
-			"No member can start on "+name+": restore it instead")
+			"No member can start on "+name)
 	}
 	m, err := source.Disk.Replay()
 	return m, slices.Concat(notes, warnUnread(name, folder), warnOldCopy(name, folder), warnStale(folder), WarnIncomplete(m)), err

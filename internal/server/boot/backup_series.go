@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -30,14 +31,13 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	if err != nil {
 		return nil, nil, err
 	}
+	if from.Target.IsNewest() && hasServerData(from.Path) { // Only the backups can have been meant with a moment.
+		return nil, nil, errBothKinds(place)
+	}
 	place.SkipsDigests = from.SkipHashCheck
 	series, err := place.Choose(context.Background(), from.Target)
 	if err != nil {
 		return nil, nil, err
-	}
-	if from.Target.IsNewest() && hasServerData(from.Path) { // Only the backups can have been meant with a moment.
-		return nil, nil, fmt.Errorf("%s has both a server's data and automatic backups, and either may be newer. To read the backups, name %s. "+
-			"To read the server's data, move the backups to another directory", from.Path, series)
 	}
 	r, err := series.Restore(context.Background(), from.Target, cluster.RandomID())
 	if err != nil {
@@ -57,6 +57,17 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	}
 	notes = append(notes, WarnIncomplete(r.Machine)...)
 	return r.Machine, append(notes, fmt.Sprintf("read %s up to %s", series, backup.Describe(r.Point))), nil
+}
+
+// errBothKinds returns the error for a data directory with automatic backups in it.
+func errBothKinds(place backup.Place) error {
+	all, _ := place.Series(context.Background()) // HasSeries has listed them.
+	names := make([]string, len(all))
+	for i, series := range all {
+		names[i] = series.String()
+	}
+	return fmt.Errorf("%s has both a server's data and automatic backups, and either may be newer. "+
+		"Move the backups to another directory, and compare both with okapi snapshot status. The backups are: %s", place.Location, strings.Join(names, ", "))
 }
 
 // hasServerData reports whether a path is the data directory of okapi, etcd or ZooKeeper, even a damaged one.

@@ -145,10 +145,10 @@ func readDisk(d cluster.Directory, id cluster.Identity) (*replica.Disk, error) {
 func adviseRestore(err error, dir string) error {
 	switch {
 	case errors.As(err, new(state.DigestError)):
-		return fmt.Errorf("%w. This member may have had corrupt memory. If the others have a quorum, replace it. If it has the only copy, run: "+
+		return fmt.Errorf("%w. This member may have had corrupt memory. If the others have a quorum, replace it. Otherwise run: "+
 			"okapi snapshot restore %s --skip-hash-check --data-dir NEW", err, dir)
 	case replica.IsBadSnapshot(err):
-		return fmt.Errorf("%w. If it has the only copy, first try: okapi snapshot restore %s --data-dir NEW", err, dir)
+		return fmt.Errorf("%w. If no other member has the data, try this before any backup: okapi snapshot restore %s --data-dir NEW", err, dir)
 	}
 	return err
 }

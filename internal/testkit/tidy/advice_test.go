@@ -24,7 +24,6 @@ var (
 // allowed has the texts that may say so: a part of each text, and the reason.
 var allowed = map[string]string{
 	"Now start the member with an empty --data-dir": "a new member, which a cluster with data has just added",
-	"delete the directory and restore again":        "a restore was interrupted, and the backup has all",
 	"delete them if nothing is missing":             "it names the check",
 	"If nothing is missing, delete":                 "it names the check",
 	"rejoins [may delete its data instead]":         "it warns of what okapi does",
