@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/okapi-kv/okapi/test/harness"
 )
 
 // wantSaid runs a command once, which must print all texts.
@@ -40,6 +42,7 @@ func TestBackupsInDataDirectory(t *testing.T) {
 		wantSaid(t, line+s.DataDir, "has both a server's data and automatic backups", inner)
 	}
 	wantSaid(t, "get key:a --from "+inner, "old")
+	wantSaid(t, "get key:a --at now --from "+s.DataDir, "may have later writes")
 	must(t, os.RemoveAll(inner))
 	wantSaid(t, "get key:a --from "+s.DataDir, "new")
 }
@@ -90,4 +93,13 @@ func TestInterruptedRestoreBesideItsBackup(t *testing.T) {
 	must(t, os.Rename(dir+"/snap", t.TempDir()+"/snap"))
 	wantSaid(t, restore, "is ready")
 	wantSaid(t, "get key:a --from "+dir, "acknowledged")
+}
+
+// A member that was down lacks the later writes of its cluster.
+func TestRestoreOfOneMemberWarns(t *testing.T) {
+	c := harness.NewCluster(t, tools, 3)
+	c.Start()
+	single{c.Members[0], t}.put("key:a", "1")
+	c.Terminate()
+	wantSaid(t, "snapshot restore "+c.Members[0].DataDir+" --data-dir "+t.TempDir(), "is ready", "this was one of 3 members")
 }

@@ -28,7 +28,7 @@ type CorruptError struct {
 
 // Error returns file, offset and reason, and what to do.
 func (e *CorruptError) Error() string {
-	kind, advice := "snapshot", "replace this member by a new one (okapi member replace); if this is the only member, keep its data directory, and restore"
+	kind, advice := "snapshot", "replace this member by a new one (okapi member replace); if this is the only member, keep its data directory, but you may need a backup"
 	switch {
 	case e.Backup:
 		kind, advice = "backup", "use another backup"

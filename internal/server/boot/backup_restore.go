@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
@@ -63,7 +64,7 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		}
 		m.SkipRevisions(from.BumpRevision)
 	}
-	notes = append(notes, warnFollowed(m.View())...)
+	notes = slices.Concat(notes, warnFollowed(m.View()), warnOneOfMany(from, m.View()))
 	state.StartNewCluster(m, founding.Members)
 	lock, err := directory.Lock()
 	if err != nil {
@@ -99,6 +100,15 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 		fmt.Fprintf(out, "restore all %d members from this backup, then start each one with the server settings of its restore\n", n)
 	}
 	return nil
+}
+
+// warnOneOfMany returns a note if the backup is the data directory of one member of a larger cluster.
+func warnOneOfMany(from config.Backup, v state.View) []string {
+	n := len(v.Members().Members)
+	if n < 2 || !isFolder(from.Path) || HasSeries(from.Path) {
+		return nil
+	}
+	return []string{fmt.Sprintf("warning: this was one of %d members. The others, or the backups, may have later writes: compare them with okapi snapshot status", n)}
 }
 
 // refuseDiscovery returns an error if the members of a restored cluster would have to find each other.

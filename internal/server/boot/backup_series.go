@@ -55,6 +55,9 @@ func readSeries(from config.Backup) (m *state.Machine, notes []string, err error
 	if r.EndsBeforeTarget {
 		notes = append(notes, fmt.Sprintf("the backups end before %s: nothing was written after their end, or it was not backed up", from.Target))
 	}
+	if hasServerData(from.Path) {
+		notes = append(notes, "warning: these are the automatic backups in "+from.Path+". The server's data there may have later writes")
+	}
 	notes = append(notes, WarnIncomplete(r.Machine)...)
 	return r.Machine, append(notes, fmt.Sprintf("read %s up to %s", series, backup.Describe(r.Point))), nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/disk/wal"
 	"github.com/okapi-kv/okapi/internal/replica"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -141,14 +142,16 @@ func readDisk(d cluster.Directory, id cluster.Identity) (*replica.Disk, error) {
 	return disk, adviseRestore(err, d.Path)
 }
 
-// adviseRestore adds the next step to the error of a bad snapshot. A restore can use an older snapshot and the log.
+// adviseRestore adds the next step to the error of a bad snapshot. A restore can use an older snapshot and the log. In
+// a cluster, other members and the backups may have later writes.
 func adviseRestore(err error, dir string) error {
-	switch {
-	case errors.As(err, new(state.DigestError)):
-		return fmt.Errorf("%w. This member may have had corrupt memory. If the others have a quorum, replace it. Otherwise run: "+
-			"okapi snapshot restore %s --skip-hash-check --data-dir NEW", err, dir)
-	case replica.IsBadSnapshot(err):
-		return fmt.Errorf("%w. If no other member has the data, try this before any backup: okapi snapshot restore %s --data-dir NEW", err, dir)
+	if !replica.IsBadSnapshot(err) {
+		return err
 	}
-	return err
+	cause, flag := "", ""
+	if errors.As(err, new(state.DigestError)) {
+		cause, flag = " This member may have had corrupt memory.", " --skip-hash-check"
+	}
+	return fmt.Errorf("%w.%s In a cluster, see %soperating/damage.md#in-a-cluster. "+
+		"On a single server, try this before any backup: okapi snapshot restore %s%s --data-dir NEW", err, cause, version.Docs, dir, flag)
 }
