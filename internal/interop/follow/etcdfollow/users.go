@@ -229,8 +229,9 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 			return errRootReplaced
 		}
 		_, _ = rand.Read(there.TokenKey[:]) // never fails
-		p := follow.NewProposer(f.o.Member)
-		for _, c := range userChanges(here, there) {
+		p, changes := follow.NewProposer(f.o.Member), userChanges(here, there)
+		f.warnOwnUsers(changes)
+		for _, c := range changes {
 			if err := p.Submit(ctx, c, follow.ExpectOK); err != nil {
 				return err
 			}
@@ -246,6 +247,24 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 		r.UsersDiffer = follow.CheckTerm(ctx, v) != nil // The next leader may have copied newer ones meanwhile.
 		return nil
 	})
+}
+
+// warnOwnUsers logs the users and roles that the changes delete, unless they were copied from the etcd.
+func (f *Follower) warnOwnUsers(changes []command.Command) {
+	if copied, _ := f.copiedUsers(); copied > follow.UsersRevisionFirst {
+		return
+	}
+	var users, roles []string
+	for _, c := range changes {
+		if u, is := c.(*command.ChangeUser); is && u.Action == command.DeleteUser {
+			users = append(users, u.Name)
+		} else if r, is := c.(*command.ChangeRole); is && r.Action == command.DeleteRole {
+			roles = append(roles, r.Name)
+		}
+	}
+	if len(users)+len(roles) > 0 {
+		f.o.Log.Warn("okapi deletes its users and roles that the followed etcd lacks: if you need them, create them at the etcd", "users", users, "roles", roles)
+	}
 }
 
 var errUsersDiffer = errors.New("the users or roles of the etcd have just changed: try again")
