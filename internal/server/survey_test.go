@@ -1,9 +1,11 @@
 package server
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/server/boot"
 	"github.com/okapi-kv/okapi/internal/testkit/effort"
 )
 
@@ -242,6 +245,10 @@ func TestOwnDataLostAfterTakeover(t *testing.T) {
 		runMember(t, address, flags, func(*grpc.ClientConn) {})
 		must(t, os.RemoveAll(filepath.Join(dir, config.FolderInMember)))
 		wantRefused(t, "are gone, with all later writes", flags...)
+		err := boot.Restore(load(t, flags...), config.Backup{Path: "backup"}, io.Discard)
+		if err == nil || !strings.Contains(err.Error(), "move the whole directory") {
+			t.Errorf("a restore into the directory: %v", err)
+		}
 		must(t, os.Remove(filepath.Join(dir, takenMark)))
 		runMember(t, address, flags, func(*grpc.ClientConn) {})
 	})

@@ -103,3 +103,28 @@ func TestRestoreOfOneMemberWarns(t *testing.T) {
 	c.Terminate()
 	wantSaid(t, "snapshot restore "+c.Members[0].DataDir+" --data-dir "+t.TempDir(), "is ready", "this was one of 3 members")
 }
+
+// The log of a moved data directory is intact, although its link has no target.
+func TestMovedDirectoryWithSeparateLog(t *testing.T) {
+	logs := t.TempDir() + "/log"
+	s := newSingle(t, "--wal-dir", logs).start()
+	s.put("key:a", "acknowledged")
+	s.Terminate()
+	must(t, os.Rename(logs, logs+".moved"))
+	wantSaid(t, "snapshot status "+s.DataDir, "links to "+logs, "correct the link")
+	must(t, os.Remove(s.DataDir+"/okapi.identity"))
+	wantSaid(t, "snapshot status "+s.DataDir, "links to "+logs, "correct the link")
+	must(t, os.Remove(s.DataDir+"/wal"))
+	must(t, os.Symlink(logs+".moved/okapi", s.DataDir+"/wal"))
+	wantSaid(t, "get key:a --from "+s.DataDir, "acknowledged")
+}
+
+func TestDirectoryOfRemovedMemberWarns(t *testing.T) {
+	c := harness.NewCluster(t, tools, 2)
+	c.Start()
+	leader := c.Leader()
+	removed := c.Others(leader)[0]
+	awaitText(t, "no member has the id or name", "member remove --yes", removed.Name, "--endpoints", leader.Client)
+	_ = removed.WaitEnd() // Its status is not the subject here.
+	wantSaid(t, "snapshot status "+removed.DataDir, "it was removed")
+}

@@ -168,6 +168,9 @@ func TestFollowBackupBeforeCopy(t *testing.T) {
 			t.Errorf("okapi backup verify %s: %v", flag, answer)
 		}
 	}
+	if answer := tools.RunOkapi(t, "snapshot", "status", backup); !strings.Contains(answer.Messages, "for the znodes, but not for the keys") {
+		t.Errorf("okapi snapshot status: %v", answer)
+	}
 	early := t.TempDir()
 	o.Terminate()
 	succeed(t, os.CopyFS(early, os.DirFS(backup)))

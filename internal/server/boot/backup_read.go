@@ -188,6 +188,11 @@ func readMember(from config.Backup) (*state.Machine, []string, error) {
 			"No member can start on "+name)
 	}
 	m, err := source.Disk.Replay()
+	if members := m.View().Members(); len(members.Members) > 0 {
+		if _, isMember := members.ByID(source.Identity.MemberID); !isMember {
+			notes = append(notes, "warning: this member is not in its cluster, which may have later writes: it was removed, or has never caught up")
+		}
+	}
 	return m, slices.Concat(notes, warnUnread(name, folder), warnOldCopy(name, folder), warnStale(folder), WarnIncomplete(m)), err
 }
 
@@ -240,6 +245,9 @@ func lacksIdentity(err error) bool {
 // openByLog takes the identity of this member from its log, and locks the directory. That is enough to read the data.
 // It is not enough to take part in a cluster again.
 func (m *startingMember) openByLog() error {
+	if err := requireLogDisk(m.Directory); err != nil {
+		return err
+	}
 	owner, err := wal.Owner(m.Directory.FS, path.Join(m.Directory.Path, cluster.LogFolder))
 	if err != nil {
 		return err
@@ -254,8 +262,15 @@ func WarnIncomplete(m *state.Machine) []string {
 	if m == nil || RefusePartialCopy(m.View()) == nil && follow.AwaitedInBackup(m.View()) == (state.Awaited{}) {
 		return nil
 	}
-	return []string{"warning: the data are incomplete, because the cluster was copying the ZooKeeper or etcd that it follows: " +
-		"choose an earlier moment with --at. For a data directory, use okapi export --from DIR --at TIME"}
+	b, awaited := state.Browse(m.View(), nil), follow.AwaitedInBackup(m.View())
+	what := "keys and znodes"
+	if !b.IsIncomplete(true) && !awaited.Znodes {
+		what = "keys, but not for the znodes, which are complete"
+	} else if !b.IsIncomplete(false) && !awaited.Keys {
+		what = "znodes, but not for the keys, which are complete"
+	}
+	return []string{"warning: the data are incomplete, because the cluster had not finished copying the ZooKeeper or etcd that it follows. " +
+		"Choose an earlier moment with --at for the " + what + ". For a data directory, use okapi export --from DIR --at TIME"}
 }
 
 // RefusePartialCopy returns an error while a source is being copied. A restore of such a backup would delete the rest.

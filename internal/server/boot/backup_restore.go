@@ -27,6 +27,9 @@ func Restore(cfg config.Config, from config.Backup, out io.Writer) error {
 	}
 	directory := cluster.Directory{FS: vfs.OS(), Path: config.CurrentFolder(config.DataFolder(&cfg))}
 	if dir := config.EtcdDir(directory.Path); etcdfile.IsDirectory(dir) && mayTakeOver(directory) {
+		if isTakenOver(dir, cfg.WALDir) {
+			return fmt.Errorf("%s still has the files of the etcd that okapi has replaced: move the whole directory to a safe place, and restore again", dir)
+		}
 		return &cluster.OccupiedError{Path: dir, Found: "member"}
 	}
 	switch _, err := directory.Load(); { // before the backup is read, which may take long

@@ -13,6 +13,7 @@ import (
 
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
+	"github.com/okapi-kv/okapi/internal/support/version"
 	"github.com/okapi-kv/okapi/internal/support/vfs"
 )
 
@@ -21,6 +22,9 @@ import (
 // whose first start has not finished may lack them.
 func requireHistory(d cluster.Directory) error {
 	if founding, err := d.IsUnfinished(); err != nil || founding {
+		return err
+	}
+	if err := requireLogDisk(d); err != nil {
 		return err
 	}
 	for _, part := range []struct{ folder, suffix, what string }{
@@ -39,6 +43,17 @@ func requireHistory(d cluster.Directory) error {
 		}
 	}
 	return nil
+}
+
+// requireLogDisk returns an error if the link to a separate log has no target. The log may be intact elsewhere.
+func requireLogDisk(d cluster.Directory) error {
+	link := path.Join(d.Path, cluster.LogFolder)
+	target, err := os.Readlink(link)
+	if err != nil || d.Has(cluster.LogFolder) {
+		return nil
+	}
+	return fmt.Errorf("the log is missing, because %s links to %s, which does not exist: mount that disk, or correct the link if the log has moved. "+
+		"Only if the log is lost, see %soperating/damage.md", link, target, version.Docs)
 }
 
 // checkFiles reads the files that a start reads, and changes none. It skips the data of a member that runs.

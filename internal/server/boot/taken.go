@@ -67,6 +67,7 @@ func (m *startingMember) refuseSecondTakeover(dir string) error {
 	}
 	return fmt.Errorf("okapi has taken over the data of the etcd in %s before, but its own data in %s are gone, with all later writes: put them back. "+
 		"If they are lost and other members have the data, move %s to another place and replace this member (okapi member replace). "+
+		"If no member has them, restore a backup into a new --data-dir. "+
 		"To go on with the older data of the etcd, delete %s", dir, m.Directory.Path, filepath.Join(dir, "member"), filepath.Join(dir, takenFile))
 }
 
