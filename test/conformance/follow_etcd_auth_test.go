@@ -268,3 +268,47 @@ func TestFollowEtcdAuthEnableAfterDisable(t *testing.T) {
 	o.await("belong to this cluster now", "follow finish")
 	okapi.etcdFails("user name is empty", "get", "a")
 }
+
+// The etcd has no copy of okapi's own users and roles. okapi copies nothing until none of them would be lost.
+func TestFollowEtcdKeepsOwnUsers(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "put a 1", "user add root:secret", "user grant-role root root", "auth enable")
+	o := trial{Cluster: harness.NewCluster(t, tools, 1, "--root-password", "secret"), t: t, login: asRoot}
+	o.Start()
+	at := o.Members[0]
+	runEtcdctl(t, at, asRoot+"user add own:pw", asRoot+"role add ops")
+	o.restartWith("--follow-etcd", etcd.Client, "--follow-etcd-user", "root:secret", "--follow-read-only")
+	o.await(`the etcd lacks: user "own", role "ops". Create`, "follow status")
+	awaitEtcdctl(t, at, "Error", asRoot+"get a")
+	if line := at.Logged("restored from a backup"); line != "" {
+		t.Errorf("there is no copy yet, and the log says: %s", line)
+	}
+	runEtcdctl(t, etcd, asRoot+"role add ops", asRoot+"user add own:pw")
+	o.await("equal at", "follow status")
+	runEtcdctl(t, etcd, asRoot+"user delete own") // It is a copy now.
+	awaitEtcdctl(t, at, "user name not found", asRoot+"user get own")
+}
+
+// The etcd gets its first user while okapi follows it.
+func TestFollowEtcdKeepsOwnUsersLater(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t, "put a 1")
+	o := startTrial(t, 1, "--follow-etcd", etcd.Client)
+	at := o.Members[0]
+	runEtcdctl(t, at, "user add own:pw")
+	runEtcdctl(t, etcd, "user add theirs:pw")
+	o.await(`the etcd lacks: user "own". Create`, "follow status")
+	o.awaitSuccess("user delete own --yes")
+	awaitEtcdctl(t, at, "theirs", "user list")
+}
+
+// A rollback does not wait for the users that only okapi has. It warns of them.
+func TestWayBackWithOwnUsersToOpenEtcd(t *testing.T) {
+	t.Parallel()
+	o := startTrial(t, 1, "--follow-etcd", startEtcdWith(t, "put a 1", "user add theirs:pw").Client)
+	o.await("belong to this cluster now", "follow finish")
+	runEtcdctl(t, o.Members[0], "user add own:pw")
+	o.await("they replace okapi's", "follow undo")
+	awaitEtcdctl(t, o.Members[0], "user name not found", "user get own")
+	awaitEtcdctl(t, o.Members[0], "OK", "put a 2")
+}

@@ -59,7 +59,7 @@ func TestWayBackWithoutUsersSnapshot(t *testing.T) {
 	isBroken.Store(true)
 	runEtcdctl(t, at, asRoot+"user add late:pw")
 	o.await("The etcd has all keys", "follow undo")
-	o.want(`Warning: The rollback removes the users that only okapi has. Add them at the etcd if you need them: "late".`, "follow undo")
+	o.want(`Warning: The rollback removes the users and roles that only okapi has. Add them at the etcd if you need them: user "late".`, "follow undo")
 	awaitEtcdctl(t, at, "OK", asRoot+"put a forwarded")
 	console{t, at, new(int)}.wantEtcd("ann\nroot", strings.Fields(asRoot+"user list")...)
 

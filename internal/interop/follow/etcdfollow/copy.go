@@ -68,13 +68,8 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		c := keyCopier{writer: w, keys: k, compacted: compacted, written: map[string]int64{}}
 		return c.run(ctx)
 	})
-	for _, verdict := range []error{errOtherEtcd, follow.ErrNotLeading, follow.ErrKeysInTree, follow.ErrOwnRevisions, errLargeRevision} {
-		if errors.Is(err, verdict) {
-			return verdict // without the name of the file, which is not damaged
-		}
-	}
 	if err != nil {
-		return err
+		return withoutFileName(err)
 	}
 	if err := w.proposer.Settle(ctx); err != nil {
 		return err
@@ -83,6 +78,19 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		return errors.New("the snapshot of the etcd is too old")
 	}
 	return phase(command.Following)
+}
+
+// withoutFileName removes the name of a snapshot from an error that is no sign of damage.
+func withoutFileName(err error) error {
+	for _, verdict := range []error{errOtherEtcd, follow.ErrNotLeading, follow.ErrKeysInTree, follow.ErrOwnRevisions, errLargeRevision, errRootReplaced} {
+		if errors.Is(err, verdict) {
+			return verdict
+		}
+	}
+	if own, is := errors.AsType[ownUsersError](err); is {
+		return own
+	}
+	return err
 }
 
 // checkFirstCopy returns an error if a first copy could not be completed. Once it has begun, there is no way back, and
@@ -109,7 +117,14 @@ func (f *Follower) checkFirstCopy(k etcdfile.Keys) error {
 			err = errors.New("clients have keys or leases in this cluster")
 		}
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	there, err := k.Users()
+	if err != nil {
+		return err
+	}
+	return f.checkOwnUsers(there)
 }
 
 // keyCopier proposes the versions in a snapshot that are not here yet.

@@ -23,9 +23,14 @@ import (
 // cloneKeys is how many keys a Forwarder compares. Clients wait for each round trip.
 const cloneKeys = 1
 
+var errNotCopied = errors.New("okapi has not copied the etcd yet: see okapi follow status")
+
 // connectFollowed connects as the flag of this member says. If another etcd is there, it uses the leader's addresses.
 func (f *Forwarder) connectFollowed(ctx context.Context) (*etcdSource, error) {
 	now := f.o.followed()
+	if !now.IsCopy() && now.Cluster == 0 {
+		return nil, errNotCopied
+	}
 	servers := f.o.servers(now)
 	servers.User = f.user()
 	named, revision, err := connectEtcd(ctx, &servers)

@@ -171,7 +171,7 @@ func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
 	open := func() error { return u.open(ctx) }
 	warnings := u.warningsAboutUsers()
 	begin := func(r *follow.Record) { // The users may have changed here.
-		r.Adopted, r.UsersRevision, r.AwaitsUsers, r.Cutover.Warnings = u.adopted, 0, u.etcdHasLogins(), warnings
+		r.Adopted, r.UsersRevision, r.AwaitsUsers, r.Cutover.Warnings = u.adopted, 0, true, warnings
 	}
 	catchUp := func() error { return u.catchUp(ctx) }
 	stop := func() error { return u.source.stopWrites(ctx, u.Fence) }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/okapi-kv/okapi/internal/core/command"
@@ -114,16 +113,13 @@ func (u *etcdUndo) warningsAboutUsers() (warnings []string) {
 		if here.Enabled {
 			return []string{"Authentication is on at okapi, and off at the etcd. Anybody who reaches the etcd can read and write all keys."}
 		}
+		if len(here.Users)+len(here.Roles) > 0 {
+			return []string{"If the etcd has users or roles, they replace okapi's. Add those that you need at the etcd."}
+		}
 		return nil
 	}
-	var lost []string
-	for _, user := range here.Users {
-		if u.etcdUsers[0].User(user.Name) == nil {
-			lost = append(lost, strconv.Quote(user.Name))
-		}
-	}
-	if len(lost) > 0 {
-		warnings = append(warnings, "The rollback removes the users that only okapi has. Add them at the etcd if you need them: "+joinSome(lost)+".")
+	if lost := lostUsers(here, u.etcdUsers[0]); len(lost) > 0 {
+		warnings = append(warnings, "The rollback removes the users and roles that only okapi has. Add them at the etcd if you need them: "+joinSome(lost)+".")
 	}
 	if u.snapshotFailure != nil {
 		warnings = append(warnings, fmt.Sprintf(

@@ -199,7 +199,7 @@ func (f *Follower) readUsersSnapshot(ctx context.Context, source *etcdSource, re
 	if err := source.saveSnapshot(ctx, name); err != nil {
 		return shorten(err)
 	}
-	return etcdfile.ReadKeys(name, read)
+	return withoutFileName(etcdfile.ReadKeys(name, read))
 }
 
 // copyUsers makes the users and roles here those in a snapshot, with their passwords. If the etcd never had any, those
@@ -213,6 +213,9 @@ func (f *Follower) copyUsers(ctx context.Context, keys etcdfile.Keys) error {
 }
 
 func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
+	if err := f.checkOwnUsers(there); err != nil {
+		return err
+	}
 	begin := func(r *follow.Record) {
 		r.UsersCopies++
 		r.AwaitsUsers = r.AwaitsUsers || there.Revision > follow.UsersRevisionFirst
@@ -220,18 +223,16 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 	if err := f.o.Records.Set(ctx, begin); err != nil {
 		return err
 	}
-	if !there.Enabled && (f.hasOwnLogins() || f.o.Records.Flags().KeepsLogins && usersOf(f.o.Member).Enabled) {
+	if !f.replacesUsers(there) {
 		there.Revision = follow.UsersRevisionFirst
-	}
-	if there.Revision > follow.UsersRevisionFirst {
+	} else {
 		here := usersOf(f.o.Member)
 		if replacesRoot(here, there) {
 			return errRootReplaced
 		}
 		_, _ = rand.Read(there.TokenKey[:]) // never fails
-		p, changes := follow.NewProposer(f.o.Member), userChanges(here, there)
-		f.warnOwnUsers(changes)
-		for _, c := range changes {
+		p := follow.NewProposer(f.o.Member)
+		for _, c := range userChanges(here, there) {
 			if err := p.Submit(ctx, c, follow.ExpectOK); err != nil {
 				return err
 			}
@@ -247,24 +248,6 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 		r.UsersDiffer = follow.CheckTerm(ctx, v) != nil // The next leader may have copied newer ones meanwhile.
 		return nil
 	})
-}
-
-// warnOwnUsers logs the users and roles that the changes delete, unless they were copied from the etcd.
-func (f *Follower) warnOwnUsers(changes []command.Command) {
-	if copied, _ := f.copiedUsers(); copied > follow.UsersRevisionFirst {
-		return
-	}
-	var users, roles []string
-	for _, c := range changes {
-		if u, is := c.(*command.ChangeUser); is && u.Action == command.DeleteUser {
-			users = append(users, u.Name)
-		} else if r, is := c.(*command.ChangeRole); is && r.Action == command.DeleteRole {
-			roles = append(roles, r.Name)
-		}
-	}
-	if len(users)+len(roles) > 0 {
-		f.o.Log.Warn("okapi deletes its users and roles that the followed etcd lacks: if you need them, create them at the etcd", "users", users, "roles", roles)
-	}
 }
 
 var errUsersDiffer = errors.New("the users or roles of the etcd have just changed: try again")

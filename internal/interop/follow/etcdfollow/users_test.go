@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -141,22 +140,5 @@ func TestUsersAreFixedDuringFirstCopy(t *testing.T) {
 	err := f.setUsers(t.Context(), &state.Auth{Revision: 2, Users: []state.User{{Name: "copied", NoPassword: true}}})
 	if err != nil || code != state.FollowsEtcd || len(usersOf(here).Users) != 1 {
 		t.Errorf("the copy returns %v, and a client's change %v. The users are %s", err, code, describeUsers(usersOf(here)))
-	}
-}
-
-// The first copy replaces users that were created at okapi, and names them. Later deletions come from the etcd.
-func TestDeletedOwnUsersAreLogged(t *testing.T) {
-	here, log := followtest.NewMember(), new(strings.Builder)
-	here.Must(&command.ChangeUser{Action: command.AddUser, Name: "own", NoPassword: true})
-	here.Must(&command.ChangeRole{Action: command.AddRole, Name: "ops"})
-	here.Must(&command.FollowEtcd{Phase: command.Copying, Term: 1, Servers: []string{"etcd1:2379"}, Cluster: 77})
-	f := New(Options{Member: here, Records: follow.NewRecords(here, command.SourceEtcd, 1, follow.Flags{}), Log: slog.New(slog.NewTextHandler(log, nil))})
-	for _, there := range []*state.Auth{{Revision: 2, Users: []state.User{{Name: "copied", NoPassword: true}}}, {Revision: 3}} {
-		if err := f.setUsers(t.Context(), there); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := log.String(); !strings.Contains(got, "users=[own] roles=[ops]") || strings.Contains(got, "copied") {
-		t.Errorf("the log is %q", got)
 	}
 }
