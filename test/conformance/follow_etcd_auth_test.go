@@ -289,17 +289,31 @@ func TestFollowEtcdKeepsOwnUsers(t *testing.T) {
 	awaitEtcdctl(t, at, "user name not found", asRoot+"user get own")
 }
 
-// The etcd gets its first user while okapi follows it.
-func TestFollowEtcdKeepsOwnUsersLater(t *testing.T) {
+// A first copy could not replace this user root. It must not begin, because a partial copy prevents backups.
+func TestFollowEtcdRefusesRootWithoutPassword(t *testing.T) {
 	t.Parallel()
-	etcd := startEtcdWith(t, "put a 1")
-	o := startTrial(t, 1, "--follow-etcd", etcd.Client)
+	etcd := startEtcdWith(t, "put a 1", "put a 2", "put a 3",
+		"user add root --no-password", "user grant-role root root", "user add admin:pw", "user grant-role admin root", "auth enable")
+	o := trial{Cluster: harness.NewCluster(t, tools, 1, "--root-password", "secret"), t: t, login: asRoot}
+	o.Start()
+	runEtcdctl(t, o.Members[0], asRoot+"put /zk/app own")
+	o.restartWith("--follow-etcd", etcd.Client, "--follow-etcd-user", "admin:pw")
+	o.await("--no-password on one side only", "follow status")
+	o.restartWith()
+	awaitEtcdctl(t, o.Members[0], "own", asRoot+"get /zk/app")
+}
+
+// A role that a stranger has added at okapi must not keep the copy open after auth enable.
+func TestFollowEtcdReplacesLaterOwnUsers(t *testing.T) {
+	t.Parallel()
+	o, etcd := startEtcdTrial(t)
 	at := o.Members[0]
-	runEtcdctl(t, at, "user add own:pw")
-	runEtcdctl(t, etcd, "user add theirs:pw")
-	o.await(`the etcd lacks: user "own". Create`, "follow status")
-	o.awaitSuccess("user delete own --yes")
-	awaitEtcdctl(t, at, "theirs", "user list")
+	runEtcdctl(t, at, "role add stray")
+	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "auth enable")
+	awaitEtcdctl(t, at, "user name is empty", "get a --consistency s")
+	if line := at.Logged("okapi deletes its users and roles"); !strings.Contains(line, "stray") {
+		t.Errorf("the log does not name the role: %q", line)
+	}
 }
 
 // A rollback does not wait for the users that only okapi has. It warns of them.

@@ -240,3 +240,31 @@ func TestWayBackRefusesUserDeletedMeanwhile(t *testing.T) {
 	o.await("The etcd has all keys", "follow undo")
 	awaitEtcdctl(t, etcd, "written-later", asRoot+"get a")
 }
+
+// Users can change at okapi while the etcd catches up.
+func TestWayBackWarnsOfLateUser(t *testing.T) {
+	t.Parallel()
+	etcd := startEtcdWith(t)
+	var onTxn atomic.Pointer[func()]
+	proxy := *etcd
+	proxy.Client = etcdProxy{onAnswer: func(method string) {
+		if method == pb.KV_Txn_FullMethodName {
+			if do := onTxn.Swap(nil); do != nil {
+				(*do)()
+			}
+		}
+	}}.start(t, etcdClient(t, etcd).ActiveConnection())
+	o := followWithLogins(t, 1, &proxy)
+	o.await("belong to this cluster now", "follow finish")
+	client := (&sweep{trial: o, secure: true}).etcdClient(o.Members)
+	for range 300 {
+		succeed(t, errorOf(client.Put(t.Context(), "a", "2")))
+	}
+	onTxn.Store(new(func() {
+		if _, err := client.UserAdd(t.Context(), "late", "pw"); err != nil {
+			t.Error(err)
+		}
+	}))
+	o.await("The etcd has all keys", "follow undo")
+	o.want(`if you need them: user "late".`, "follow undo")
+}

@@ -52,8 +52,8 @@ func requireLogDisk(d cluster.Directory) error {
 	if err != nil || d.Has(cluster.LogFolder) {
 		return nil
 	}
-	return fmt.Errorf("the log is missing, because %s links to %s, which does not exist: mount that disk, or correct the link if the log has moved. "+
-		"Only if the log is lost, see %soperating/damage.md", link, target, version.Docs)
+	return fmt.Errorf("the log is missing, because %s links to %s, which does not exist: mount that disk. "+
+		"If the log has moved, correct the link: its target is the directory with the .wal files. Only if the log is lost, see %soperating/damage.md", link, target, version.Docs)
 }
 
 // checkFiles reads the files that a start reads, and changes none. It skips the data of a member that runs.

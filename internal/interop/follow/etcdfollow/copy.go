@@ -124,7 +124,7 @@ func (f *Follower) checkFirstCopy(k etcdfile.Keys) error {
 	if err != nil {
 		return err
 	}
-	return f.checkOwnUsers(there)
+	return f.checkFirstUsers(there)
 }
 
 // keyCopier proposes the versions in a snapshot that are not here yet.

@@ -20,9 +20,6 @@ import (
 // listedMax is how many differences a message lists.
 const listedMax = 10
 
-var errRootDiffers = errors.New("the user root has --no-password on one side only, so okapi could not copy the etcd's users: " +
-	"create it alike on both sides, which needs etcdctl auth disable, so close that side to clients first")
-
 var errAuthOff = errors.New("authentication was enabled at okapi after the cutover, and is off at the etcd, where anybody could read and write the keys: " +
 	"add the users there, run etcdctl auth enable, and set --follow-etcd-user. To accept an open etcd, run etcdctl auth disable at okapi")
 
@@ -106,6 +103,12 @@ func (u *etcdUndo) readEnabledUsers(ctx context.Context) error {
 // etcdHasLogins reports whether checkUsers has found authentication on.
 func (u *etcdUndo) etcdHasLogins() bool { return len(u.etcdUsers) > 0 && u.etcdUsers[0].Enabled }
 
+// noteWarnings stores warningsAboutUsers for the result of the rollback.
+func (u *etcdUndo) noteWarnings(ctx context.Context) error {
+	warnings := u.warningsAboutUsers()
+	return u.Records.Set(ctx, func(r *follow.Record) { r.Cutover.Warnings = warnings })
+}
+
 // warningsAboutUsers says who gains or loses access by a rollback that checkRevoked allows.
 func (u *etcdUndo) warningsAboutUsers() (warnings []string) {
 	here := usersOf(u.f.o.Member)
@@ -138,7 +141,7 @@ func (u *etcdUndo) checkRevoked() error {
 	var list []string
 	for _, there := range u.etcdUsers {
 		if replacesRoot(here, there) {
-			return errRootDiffers
+			return errRootReplaced
 		}
 		if there.Enabled {
 			list = append(list, revoked(there, here, &r)...)

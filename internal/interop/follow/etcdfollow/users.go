@@ -213,9 +213,6 @@ func (f *Follower) copyUsers(ctx context.Context, keys etcdfile.Keys) error {
 }
 
 func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
-	if err := f.checkOwnUsers(there); err != nil {
-		return err
-	}
 	begin := func(r *follow.Record) {
 		r.UsersCopies++
 		r.AwaitsUsers = r.AwaitsUsers || there.Revision > follow.UsersRevisionFirst
@@ -231,6 +228,7 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 			return errRootReplaced
 		}
 		_, _ = rand.Read(there.TokenKey[:]) // never fails
+		f.warnOwnUsers(there)
 		p := follow.NewProposer(f.o.Member)
 		for _, c := range userChanges(here, there) {
 			if err := p.Submit(ctx, c, follow.ExpectOK); err != nil {

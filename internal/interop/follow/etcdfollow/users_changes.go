@@ -11,8 +11,8 @@ import (
 // rootName is the name of a user and of a role.
 const rootName = "root"
 
-var errRootReplaced = errors.New("the user root has --no-password on one side only, which cannot change while authentication is on: " +
-	"follow the etcd with a new data directory, and without --root-password")
+var errRootReplaced = errors.New("the user root has --no-password on one side only, so okapi cannot copy the etcd's users: " +
+	"create it alike on both sides, which needs etcdctl auth disable, so close that side to clients first")
 
 // replacesRoot reports whether userChanges would delete the user root with authentication on, which is refused.
 func replacesRoot(here, there *state.Auth) bool {

@@ -7,10 +7,10 @@ import (
 	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
-// The users and roles here are okapi's own as long as clients can change them. The etcd has no copy of those, so only
-// a rollback deletes them.
+// Users and roles that were created at okapi prevent a first copy, which would delete them. Later the etcd's replace
+// them with a warning: a refusal would leave the copy open to clients that the etcd rejects.
 
-// ownUsersError lists the users and roles of okapi that a copy of the etcd's would delete.
+// ownUsersError lists the users and roles of okapi that a first copy would delete.
 type ownUsersError []string
 
 // Error implements error.
@@ -25,16 +25,25 @@ func (f *Follower) replacesUsers(there *state.Auth) bool {
 	return there.Revision > follow.UsersRevisionFirst && (there.Enabled || !keepsLogins)
 }
 
-// checkOwnUsers returns an ownUsersError if setUsers would delete users or roles of okapi's own.
-func (f *Follower) checkOwnUsers(there *state.Auth) error {
-	copied, here := f.copiedUsers()
-	if copied > follow.UsersRevisionFirst || f.o.Records.Load().AwaitsUsers || !f.replacesUsers(there) {
-		return nil
-	}
-	if lost := lostUsers(here, there); len(lost) > 0 {
+// checkFirstUsers returns an error if a first copy of these users would fail, or delete okapi's own.
+func (f *Follower) checkFirstUsers(there *state.Auth) error {
+	here := usersOf(f.o.Member)
+	switch lost := lostUsers(here, there); {
+	case !f.replacesUsers(there):
+	case replacesRoot(here, there):
+		return errRootReplaced
+	case len(lost) > 0:
 		return ownUsersError(lost)
 	}
 	return nil
+}
+
+// warnOwnUsers logs the users and roles that a copy deletes, unless they were copied from the etcd.
+func (f *Follower) warnOwnUsers(there *state.Auth) {
+	copied, here := f.copiedUsers()
+	if lost := lostUsers(here, there); copied <= follow.UsersRevisionFirst && len(lost) > 0 {
+		f.o.Log.Warn("okapi deletes its users and roles that the followed etcd lacks: if you need them, create them at the etcd", "names", lost)
+	}
 }
 
 // lostUsers lists the users and roles here that an etcd lacks. The role root works without being added.
