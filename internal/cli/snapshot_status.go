@@ -39,8 +39,8 @@ func backupStatusCommand(p Program) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status BACKUP",
 		Short: "Check a backup, and show its size and time",
-		Long: "status reads a whole backup, of any kind that okapi snapshot restore accepts. It fails if the backup is damaged. To look into it, use " +
-			"--from BACKUP with commands such as okapi ls.",
+		Long: "status reads a whole backup, of any kind that okapi snapshot restore accepts. It fails if the backup is damaged or incomplete. " +
+			"To look into it, use --from BACKUP with commands such as okapi ls.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return fmt.Errorf("%s takes 1 backup, but got %d: see %[1]s --help", cmd.CommandPath(), len(args))
@@ -61,13 +61,16 @@ func backupStatusCommand(p Program) *cobra.Command {
 			var from client.Client
 			from.UseHandler(admin.New(opened))
 			status, err := readBackupStatus(cmd.Context(), &from)
-			if err != nil {
-				return err
-			}
 			opened.Data.Read(func(v state.View) {
 				status.Revision = v.Revision()
 				status.Index, status.Term = v.Index()
+				if b := state.Browse(v, nil); err != nil && (b.IsIncomplete(true) || b.IsIncomplete(false)) {
+					err = status.incompleteError()
+				}
 			})
+			if err != nil {
+				return err
+			}
 			return output.Print(cmd.OutOrStdout(), status, status.print)
 		},
 	}
@@ -92,6 +95,12 @@ func readBackupStatus(ctx context.Context, from *client.Client) (s backupStatus,
 		err = cmp.Or(err, usage, log)
 	}
 	return s, err
+}
+
+// incompleteError says how a backup with a partial copy ranks. It may have the newest of the cluster's own data.
+func (s backupStatus) incompleteError() error {
+	return fmt.Errorf("the backup is not damaged, but its copy of the followed server is incomplete. It has the cluster's own data. "+
+		"Last Raft entry: term %d, index %d", s.Term, s.Index)
 }
 
 // print prints the status for people.

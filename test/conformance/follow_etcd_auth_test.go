@@ -296,10 +296,17 @@ func TestFollowEtcdRefusesRootWithoutPassword(t *testing.T) {
 		"user add root --no-password", "user grant-role root root", "user add admin:pw", "user grant-role admin root", "auth enable")
 	o := trial{Cluster: harness.NewCluster(t, tools, 1, "--root-password", "secret"), t: t, login: asRoot}
 	o.Start()
-	runEtcdctl(t, o.Members[0], asRoot+"put /zk/app own")
+	runEtcdctl(t, o.Members[0], asRoot+"put /zk/app own", asRoot+"role add ops")
 	o.restartWith("--follow-etcd", etcd.Client, "--follow-etcd-user", "admin:pw")
+	o.await(`the etcd lacks: role "ops"`, "follow status")
+	runEtcdctl(t, etcd, "--user admin:pw role add ops")
 	o.await("--no-password on one side only", "follow status")
-	o.restartWith()
+	o.Terminate()
+	if answer := tools.RunOkapi(t, "snapshot", "status", o.Members[0].DataDir); !answer.Failed() || !strings.Contains(answer.Messages, "Last Raft entry: term") {
+		t.Errorf("okapi snapshot status: %v\nwant a failure that ranks the directory", answer)
+	}
+	o.Members[0].Join(harness.Identity(o.Members[0])...)
+	o.Start()
 	awaitEtcdctl(t, o.Members[0], "own", asRoot+"get /zk/app")
 }
 

@@ -78,7 +78,7 @@ func (f *Follower) undo(ctx context.Context, a *follow.ActiveAttempt) (paused ti
 	f.setStatus(func(s *Status) { s.Problem = "" }) // It was about the replaced etcd.
 	f.o.Log.Info("the etcd has its keys again, and this cluster follows it", "revision", u.reached, "paused", paused)
 	for _, warning := range u.Records.Load().Cutover.Warnings {
-		f.o.Log.Warn("the rollback has changed who has access", "warning", warning)
+		f.o.Log.Warn("the rollback may have changed who has access", "warning", warning)
 	}
 	return paused, nil
 }

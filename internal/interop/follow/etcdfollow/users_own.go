@@ -15,7 +15,8 @@ type ownUsersError []string
 
 // Error implements error.
 func (e ownUsersError) Error() string {
-	return "okapi would lose users or roles that the etcd lacks: " + joinSome(e) + ". Create them at the etcd, with the passwords and permissions that you need"
+	return "okapi would lose users or roles that the etcd lacks: " + joinSome(e) +
+		". Create them at the etcd, with their passwords and permissions. To see or change them here, restart okapi without the --follow-etcd flags"
 }
 
 // replacesUsers reports whether the users of an etcd replace those here. They do not if it never had any, or if that
@@ -30,10 +31,10 @@ func (f *Follower) checkFirstUsers(there *state.Auth) error {
 	here := usersOf(f.o.Member)
 	switch lost := lostUsers(here, there); {
 	case !f.replacesUsers(there):
+	case len(lost) > 0: // first, because the advice about root would let the copy begin
+		return ownUsersError(lost)
 	case replacesRoot(here, there):
 		return errRootReplaced
-	case len(lost) > 0:
-		return ownUsersError(lost)
 	}
 	return nil
 }
