@@ -318,7 +318,7 @@ func TestFollowEtcdReplacesLaterOwnUsers(t *testing.T) {
 	runEtcdctl(t, at, "role add stray")
 	runEtcdctl(t, etcd, "user add root:secret", "user grant-role root root", "auth enable")
 	awaitEtcdctl(t, at, "user name is empty", "get a --consistency s")
-	if line := at.Logged("okapi deletes its users and roles"); !strings.Contains(line, "stray") {
+	if line := at.Logged("okapi deletes its users and roles"); !strings.Contains(line, "roles=[stray]") {
 		t.Errorf("the log does not name the role: %q", line)
 	}
 }

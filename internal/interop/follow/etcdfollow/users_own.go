@@ -42,22 +42,34 @@ func (f *Follower) checkFirstUsers(there *state.Auth) error {
 // warnOwnUsers logs the users and roles that a copy deletes, unless they were copied from the etcd.
 func (f *Follower) warnOwnUsers(there *state.Auth) {
 	copied, here := f.copiedUsers()
-	if lost := lostUsers(here, there); copied <= follow.UsersRevisionFirst && len(lost) > 0 {
-		f.o.Log.Warn("okapi deletes its users and roles that the followed etcd lacks: if you need them, create them at the etcd", "names", lost)
+	if users, roles := lostNames(here, there); copied <= follow.UsersRevisionFirst && len(users)+len(roles) > 0 {
+		f.o.Log.Warn("okapi deletes its users and roles that the followed etcd lacks: if you need them, create them at the etcd", "users", users, "roles", roles)
 	}
 }
 
-// lostUsers lists the users and roles here that an etcd lacks. The role root works without being added.
+// lostUsers lists lostNames for a message.
 func lostUsers(here, there *state.Auth) (lost []string) {
+	users, roles := lostNames(here, there)
+	for _, name := range users {
+		lost = append(lost, fmt.Sprintf("user %q", name))
+	}
+	for _, name := range roles {
+		lost = append(lost, fmt.Sprintf("role %q", name))
+	}
+	return lost
+}
+
+// lostNames returns the users and roles here that an etcd lacks. The role root works without being added.
+func lostNames(here, there *state.Auth) (users, roles []string) {
 	for i := range here.Users {
 		if name := here.Users[i].Name; there.User(name) == nil {
-			lost = append(lost, fmt.Sprintf("user %q", name))
+			users = append(users, name)
 		}
 	}
 	for i := range here.Roles {
 		if name := here.Roles[i].Name; there.Role(name) == nil && name != rootName {
-			lost = append(lost, fmt.Sprintf("role %q", name))
+			roles = append(roles, name)
 		}
 	}
-	return lost
+	return users, roles
 }
