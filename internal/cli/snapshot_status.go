@@ -58,17 +58,18 @@ func backupStatusCommand(p Program) *cobra.Command {
 			for _, note := range notes {
 				fmt.Fprintln(cmd.ErrOrStderr(), note)
 			}
+			var status backupStatus
+			var isIncomplete bool
+			opened.Data.Read(func(v state.View) {
+				status.Revision, isIncomplete = v.Revision(), state.Browse(v, nil).IsAnyIncomplete()
+				status.Index, status.Term = v.Index()
+			})
+			if isIncomplete {
+				return status.incompleteError()
+			}
 			var from client.Client
 			from.UseHandler(admin.New(opened))
-			status, err := readBackupStatus(cmd.Context(), &from)
-			opened.Data.Read(func(v state.View) {
-				status.Revision = v.Revision()
-				status.Index, status.Term = v.Index()
-				if b := state.Browse(v, nil); err != nil && (b.IsIncomplete(true) || b.IsIncomplete(false)) {
-					err = status.incompleteError()
-				}
-			})
-			if err != nil {
+			if err := status.readContent(cmd.Context(), &from); err != nil {
 				return err
 			}
 			return output.Print(cmd.OutOrStdout(), status, status.print)
@@ -80,7 +81,8 @@ func backupStatusCommand(p Program) *cobra.Command {
 	return cmd
 }
 
-func readBackupStatus(ctx context.Context, from *client.Client) (s backupStatus, err error) {
+// readContent counts the keys and znodes, and finds the last change.
+func (s *backupStatus) readContent(ctx context.Context, from *client.Client) (err error) {
 	for name, count := range map[string]*int64{"key:": &s.Keys, "/": &s.Znodes} {
 		var whole api.Usage // The last line is the sum of all.
 		usage := client.Lines(ctx, from, "usage?"+url.Values{"name": {name}, "depth": {"1"}}.Encode(), nil, func(u *api.Usage) error { whole = *u; return nil })
@@ -94,17 +96,17 @@ func readBackupStatus(ctx context.Context, from *client.Client) (s backupStatus,
 			})
 		err = cmp.Or(err, usage, log)
 	}
-	return s, err
+	return err
 }
 
 // incompleteError says how a backup with a partial copy ranks. It may have the newest of the cluster's own data.
-func (s backupStatus) incompleteError() error {
+func (s *backupStatus) incompleteError() error {
 	return fmt.Errorf("the backup is not damaged, but its copy of the followed server is incomplete. It has the cluster's own data. "+
 		"Last Raft entry: term %d, index %d", s.Term, s.Index)
 }
 
 // print prints the status for people.
-func (s backupStatus) print(out io.Writer) error {
+func (s *backupStatus) print(out io.Writer) error {
 	last := ""
 	if s.Revision > 0 {
 		last = fmt.Sprintf("; last change: revision %d", s.Revision)

@@ -14,7 +14,7 @@ import (
 func IsIncomplete(v state.View, roots services.Roots) bool {
 	b := state.Browse(v, nil)
 	if len(roots) == 0 {
-		return b.IsIncomplete(true) || b.IsIncomplete(false)
+		return b.IsAnyIncomplete()
 	}
 	return slices.ContainsFunc(roots, func(root api.Name) bool { return b.IsIncomplete(root.Node()) })
 }

@@ -143,6 +143,9 @@ func (b Browser) CopiedAt(node bool) uint64 { return b.view.latest().copiesOf(no
 // the source never had, which no client may see.
 func (b Browser) IsIncomplete(node bool) bool { return b.view.isIncomplete(node) }
 
+// IsAnyIncomplete reports whether IsIncomplete holds for the znodes or the keys.
+func (b Browser) IsAnyIncomplete() bool { return b.IsIncomplete(true) || b.IsIncomplete(false) }
+
 func (v *View) isIncomplete(node bool) bool {
 	if node {
 		return v.Awaited.Znodes || v.m.following.Phase == command.Copying

@@ -275,7 +275,7 @@ func WarnIncomplete(m *state.Machine) []string {
 
 // RefusePartialCopy returns an error while a source is being copied. A restore of such a backup would delete the rest.
 func RefusePartialCopy(v state.View) error {
-	if b := state.Browse(v, nil); b.IsIncomplete(true) || b.IsIncomplete(false) {
+	if state.Browse(v, nil).IsAnyIncomplete() {
 		return errors.New("the copy of the followed ZooKeeper or etcd is incomplete: see okapi follow status")
 	}
 	return nil
