@@ -91,7 +91,7 @@ func TestCutoverSweep(t *testing.T) {
 		s.start(program, []string{"--follow-etcd", "http://" + endpoints[0]})
 		s.want("belong to this cluster now", "follow finish")
 		succeed(t, putAt(t, etcdClient(t, s.Members...))("here"))
-		s.pauseAt(5) // The alarm has ended.
+		s.pauseAt(4) // The alarm has ended.
 		succeed(t, putAt(t, etcdAt(t, endpoints[0]))("foreign"))
 		s.restart(s.Leader())
 		s.commands.Wait()

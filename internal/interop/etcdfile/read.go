@@ -141,21 +141,25 @@ func read(tx *bbolt.Tx, in *state.Import) (*state.Machine, error) {
 // Keys are the keys and leases in a snapshot.
 type Keys struct{ tx *bbolt.Tx }
 
-// ReadKeys calls fn with the keys in a snapshot of etcd.
+// ReadKeys calls fn with the keys in a snapshot of etcd. Only errors about the file have its name.
 func ReadKeys(name string, fn func(k Keys) error) error {
+	var fnErr error
 	err := verify(name)
 	if err == nil {
 		err = view(name, func(tx *bbolt.Tx) error {
 			if tx.Bucket([]byte(bucketKey)) == nil || tx.Bucket([]byte(bucketMeta)) == nil {
 				return errContent
 			}
-			return fn(Keys{tx})
+			if fnErr = fn(Keys{tx}); errors.Is(fnErr, errContent) || errors.Is(fnErr, errDamaged) {
+				return fnErr
+			}
+			return nil
 		})
 	}
 	if err != nil {
 		return fmt.Errorf("read snapshot %s: %w", name, err)
 	}
-	return nil
+	return fnErr
 }
 
 // Compacted returns the revision of the last compaction, or -1.

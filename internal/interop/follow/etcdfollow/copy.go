@@ -69,7 +69,7 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		return c.run(ctx)
 	})
 	if err != nil {
-		return withoutFileName(err)
+		return err
 	}
 	if err := w.proposer.Settle(ctx); err != nil {
 		return err
@@ -78,19 +78,6 @@ func (w *writer) copySnapshot(ctx context.Context) error {
 		return errors.New("the snapshot of the etcd is too old")
 	}
 	return phase(command.Following)
-}
-
-// withoutFileName removes the name of a snapshot from an error that is no sign of damage.
-func withoutFileName(err error) error {
-	for _, verdict := range []error{errOtherEtcd, follow.ErrNotLeading, follow.ErrKeysInTree, follow.ErrOwnRevisions, errLargeRevision, errRootReplaced} {
-		if errors.Is(err, verdict) {
-			return verdict
-		}
-	}
-	if own, is := errors.AsType[ownUsersError](err); is {
-		return own
-	}
-	return err
 }
 
 // checkFirstCopy returns an error if a first copy could not be completed. Once it has begun, there is no way back, and

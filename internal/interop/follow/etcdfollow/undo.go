@@ -169,16 +169,15 @@ const fewRevisions = 100
 func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
 	var stopped time.Time
 	open := func() error { return u.open(ctx) }
+	warnings := u.warningsAboutUsers()
 	begin := func(r *follow.Record) { // The users may have changed here.
-		r.Adopted, r.UsersRevision, r.AwaitsUsers = u.adopted, 0, u.etcdHasLogins()
+		r.Adopted, r.UsersRevision, r.AwaitsUsers, r.Cutover.Warnings = u.adopted, 0, u.etcdHasLogins(), warnings
 	}
-	warn := func() error { return u.noteWarnings(ctx) }
 	catchUp := func() error { return u.catchUp(ctx) }
 	stop := func() error { return u.source.stopWrites(ctx, u.Fence) }
 	err = u.InTurn(
 		func() error { return u.Begin(ctx) },
 		func() error { return u.Records.Set(ctx, begin) },
-		warn,
 		func() error { return u.f.setPhase(ctx, u.ActiveAttempt, command.GivingBack) },
 		open, catchUp, stop,
 		func() error { return u.f.compare(ctx, u.source, u.reached) },
@@ -189,7 +188,7 @@ func (u *etcdUndo) run(ctx context.Context) (paused time.Duration, err error) {
 		stop,
 		func() error { return u.checkRevision(ctx) },
 		u.checkRevoked, // Users could change here until the writes stopped.
-		warn,
+		func() error { return u.noteWarnings(ctx) },
 		func() error { return u.followWithUsers(ctx) },
 	)
 	return time.Since(stopped), err

@@ -199,7 +199,7 @@ func (f *Follower) readUsersSnapshot(ctx context.Context, source *etcdSource, re
 	if err := source.saveSnapshot(ctx, name); err != nil {
 		return shorten(err)
 	}
-	return withoutFileName(etcdfile.ReadKeys(name, read))
+	return etcdfile.ReadKeys(name, read)
 }
 
 // copyUsers makes the users and roles here those in a snapshot, with their passwords. If the etcd never had any, those

@@ -29,25 +29,37 @@ func userChanges(here, there *state.Auth) (out []command.Command) {
 	for i := range there.Roles {
 		out = append(out, changesOfRole(here.Role(there.Roles[i].Name), &there.Roles[i])...)
 	}
-	for i := range here.Users {
-		if name := here.Users[i].Name; there.User(name) == nil {
-			out = append(out, &command.ChangeUser{Action: command.DeleteUser, Name: name})
-		}
+	users, roles := deletedNames(here, there)
+	for _, name := range users {
+		out = append(out, &command.ChangeUser{Action: command.DeleteUser, Name: name})
 	}
 	for i := range there.Users {
 		out = append(out, changesOfUser(here.User(there.Users[i].Name), &there.Users[i])...)
 	}
-	// The role root works without being added. Its deletion would take it from its users, or be refused.
-	isRootGranted := slices.ContainsFunc(there.Users, func(u state.User) bool { return u.Has(rootName) })
-	for i := range here.Roles {
-		if name := here.Roles[i].Name; there.Role(name) == nil && (name != rootName || !isRootGranted) {
-			out = append(out, &command.ChangeRole{Action: command.DeleteRole, Name: name})
-		}
+	for _, name := range roles {
+		out = append(out, &command.ChangeRole{Action: command.DeleteRole, Name: name})
 	}
 	if there.Enabled && !here.Enabled {
 		out = append(out, &command.SetAuth{Enabled: true, TokenKey: there.TokenKey})
 	}
 	return out
+}
+
+// deletedNames returns the users and roles here that a copy of an etcd's deletes.
+func deletedNames(here, there *state.Auth) (users, roles []string) {
+	for i := range here.Users {
+		if name := here.Users[i].Name; there.User(name) == nil {
+			users = append(users, name)
+		}
+	}
+	// The role root works without being added. Its deletion would take it from its users, or be refused.
+	isRootGranted := slices.ContainsFunc(there.Users, func(u state.User) bool { return u.Has(rootName) })
+	for i := range here.Roles {
+		if name := here.Roles[i].Name; there.Role(name) == nil && (name != rootName || !isRootGranted) {
+			roles = append(roles, name)
+		}
+	}
+	return users, roles
 }
 
 func changesOfRole(here, there *state.Role) (out []command.Command) {

@@ -10,15 +10,6 @@ import (
 // Users and roles that were created at okapi prevent a first copy, which would delete them. Later the etcd's replace
 // them with a warning: a refusal would leave the copy open to clients that the etcd rejects.
 
-// ownUsersError lists the users and roles of okapi that a first copy would delete.
-type ownUsersError []string
-
-// Error implements error.
-func (e ownUsersError) Error() string {
-	return "okapi would lose users or roles that the etcd lacks: " + joinSome(e) +
-		". Create them at the etcd, with their passwords and permissions. To see or change them here, restart okapi without the --follow-etcd flags"
-}
-
 // replacesUsers reports whether the users of an etcd replace those here. They do not if it never had any, or if that
 // would end the authentication that an operator has enabled at okapi.
 func (f *Follower) replacesUsers(there *state.Auth) bool {
@@ -32,7 +23,8 @@ func (f *Follower) checkFirstUsers(there *state.Auth) error {
 	switch lost := lostUsers(here, there); {
 	case !f.replacesUsers(there):
 	case len(lost) > 0: // first, because the advice about root would let the copy begin
-		return ownUsersError(lost)
+		return fmt.Errorf("okapi would lose users or roles that the etcd lacks: %s. Create them at the etcd, with their passwords and permissions. "+
+			"To see or change them here, restart okapi without the --follow-etcd flags", joinSome(lost))
 	case replacesRoot(here, there):
 		return errRootReplaced
 	}
@@ -42,34 +34,21 @@ func (f *Follower) checkFirstUsers(there *state.Auth) error {
 // warnOwnUsers logs the users and roles that a copy deletes, unless they were copied from the etcd.
 func (f *Follower) warnOwnUsers(there *state.Auth) {
 	copied, here := f.copiedUsers()
-	if users, roles := lostNames(here, there); copied <= follow.UsersRevisionFirst && len(users)+len(roles) > 0 {
+	if users, roles := deletedNames(here, there); copied <= follow.UsersRevisionFirst && len(users)+len(roles) > 0 {
 		f.o.Log.Warn("okapi deletes its users and roles that the followed etcd lacks: if you need them, create them at the etcd", "users", users, "roles", roles)
 	}
 }
 
-// lostUsers lists lostNames for a message.
+// lostUsers lists deletedNames for a message. It leaves out the role root, which works without being added.
 func lostUsers(here, there *state.Auth) (lost []string) {
-	users, roles := lostNames(here, there)
+	users, roles := deletedNames(here, there)
 	for _, name := range users {
 		lost = append(lost, fmt.Sprintf("user %q", name))
 	}
 	for _, name := range roles {
-		lost = append(lost, fmt.Sprintf("role %q", name))
+		if name != rootName {
+			lost = append(lost, fmt.Sprintf("role %q", name))
+		}
 	}
 	return lost
-}
-
-// lostNames returns the users and roles here that an etcd lacks. The role root works without being added.
-func lostNames(here, there *state.Auth) (users, roles []string) {
-	for i := range here.Users {
-		if name := here.Users[i].Name; there.User(name) == nil {
-			users = append(users, name)
-		}
-	}
-	for i := range here.Roles {
-		if name := here.Roles[i].Name; there.Role(name) == nil && name != rootName {
-			roles = append(roles, name)
-		}
-	}
-	return users, roles
 }
