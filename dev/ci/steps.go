@@ -115,6 +115,9 @@ var followingPaths = []string{"internal/interop/follow/", "internal/interop/lear
 // processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
 var processSteps = []step{
 	process("./conformance", step{
+		name: "following", seconds: 3400, needs: withClients, tests: followingTests, paths: followingPaths,
+	}),
+	process("./conformance", step{
 		name:     "conformance",
 		seconds:  840,
 		needs:    withClients,
@@ -124,7 +127,14 @@ var processSteps = []step{
 		paths:    []string{"test/conformance/", "test/scenarios/", "test/java/"},
 	}),
 	process("./upgrade", step{
-		name: "upgrade", seconds: 540, needs: withEtcd, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
+		name: "upgrade", seconds: 1800, needs: withEtcd, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
+	}),
+	process("./backups", step{
+		name: "backups", seconds: 1100, needs: []need{programs, etcd, zooKeeper, s3},
+		paths: []string{"internal/disk/bucket/", "internal/replica/archive/", "internal/replica/backup/", "test/backups/"},
+	}),
+	process("./registries", step{
+		name: "registries", seconds: 610, needs: []need{programs, zooKeeper, namespaces, nacosClients, registryClients},
 	}),
 	process("./robustness", step{
 		name: "robustness", seconds: 460, seedsJoinGate: true, needs: withFaults, paths: []string{"test/robustness/"},
@@ -135,9 +145,6 @@ var processSteps = []step{
 	}),
 	process("./zkdifferential", step{
 		name: "zkdifferential", seconds: 260, seedsJoinGate: true, needs: withPeers, paths: []string{"test/zkdifferential/"},
-	}),
-	process("./conformance", step{
-		name: "following", seconds: 2200, needs: withClients, tests: followingTests, paths: followingPaths,
 	}),
 	process("./conformance", step{
 		name: "trial-and-cutover", seconds: 70, gateOnly: true, needs: withPeers, paths: followingPaths,
@@ -190,10 +197,6 @@ var processSteps = []step{
 		name: "registry", seconds: 85, needs: withPeers,
 		paths: []string{"recipes/registry/", "test/registry/"},
 	}),
-	process("./backups", step{
-		name: "backups", seconds: 480, needs: []need{programs, etcd, zooKeeper, s3},
-		paths: []string{"internal/disk/bucket/", "internal/replica/archive/", "internal/replica/backup/", "test/backups/"},
-	}),
 	process("./contention/...", step{
 		name: "contention", seconds: 60, needs: withClients, paths: []string{"test/contention/"},
 	}),
@@ -207,9 +210,6 @@ var processSteps = []step{
 		paths: []string{"internal/admin/catalog/", "internal/admin/dns/", "internal/admin/services/", "test/services/"},
 	}),
 	process("./consul", step{name: "consul", seconds: 320, needs: []need{programs, consul}}),
-	process("./registries", step{
-		name: "registries", seconds: 610, needs: []need{programs, zooKeeper, namespaces, nacosClients, registryClients},
-	}),
 	{
 		name: "harness", seconds: 5, shares: true, module: "test", packages: []string{"./harness", "./robustness/check", "./stockclient"},
 		paths: []string{"test/harness/", "test/robustness/check/"},
