@@ -106,7 +106,7 @@ func giveBackUnderLoad(t *testing.T, from *harness.Cluster, servers []string, un
 		t.Errorf("old servers have lost their connection %d times while their clients wrote", now-before)
 	}
 	close(stop)
-	load.Wait()
+	t.Cleanup(load.Wait) // Their last requests wait until the old servers stop.
 }
 
 // TestWayBackToZooKeeper takes over from a real ZooKeeper, lets its servers follow okapi under load while okapi loses its
@@ -114,15 +114,20 @@ func giveBackUnderLoad(t *testing.T, from *harness.Cluster, servers []string, un
 func TestWayBackToZooKeeper(t *testing.T) {
 	harness.RequireClients(t, tools)
 	old := harness.NewEnsemble(t, harness.RequireJars(t), 3)
-	old.Start()
+	// Curator gives up its session after this time without a server. Three busy JVMs can take a minute to start.
+	const sessionTimeoutMS = "180000"
 	var clients, peers []string
 	for _, m := range old.Members {
+		harness.Configure(m, "minSessionTimeout="+sessionTimeoutMS, "maxSessionTimeout="+sessionTimeoutMS)
 		clients, peers = append(clients, m.ZooKeeper), append(peers, m.Peer)
 	}
+	old.Start()
 	to := harness.NewCluster(t, tools, 3, append([]string{"--follow-zookeeper", strings.Join(peers, ",")}, harness.LikeZooKeeper...)...)
 	for _, m := range to.Members {
 		harness.Set(m, "--listen-zookeeper-observers", observerPorts(t))
 		harness.Set(m, "--log-level", "info")
+		harness.Set(m, "--zookeeper-min-session-timeout", sessionTimeoutMS)
+		harness.Set(m, "--zookeeper-max-session-timeout", sessionTimeoutMS)
 	}
 	to.Start()
 	waittest.Eventually(t, "okapi follows", func() string {
