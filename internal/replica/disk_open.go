@@ -164,13 +164,26 @@ func (d *Disk) AcceptCut(member uint64) error {
 // Replay applies all entries of the log and returns the machine, for tools that need the state and not the member. It
 // includes entries that are not known to be committed, because they may have been acknowledged.
 func (d *Disk) Replay() (*state.Machine, error) {
+	_, err := d.ReplayVoters()
+	return d.Machine, err
+}
+
+// ReplayVoters is Replay into d.Machine. It returns the voters at the last entry that is known to be committed: a
+// start needs a majority of them.
+func (d *Disk) ReplayVoters() ([]uint64, error) {
 	a := apply.NewReplayer(d.Machine, d.Boot.Conf)
-	_, last := d.Log.Bounds()
-	err := consensus.EachEntries(d.Log, d.Boot.SnapshotIndex, last, func(entries []*raftpb.Entry) error {
+	replay := func(entries []*raftpb.Entry) error {
 		_, err := a.Apply(&consensus.Apply{Entries: entries})
 		return err
-	})
-	return d.Machine, err
+	}
+	_, last := d.Log.Bounds()
+	commit := max(min(d.Hard.Commit, last), d.Boot.SnapshotIndex)
+	if err := consensus.EachEntries(d.Log, d.Boot.SnapshotIndex, commit, replay); err != nil {
+		return nil, err
+	}
+	committed := d.Machine.View().Members()
+	voters := committed.Voters()
+	return voters, consensus.EachEntries(d.Log, commit, last, replay)
 }
 
 // Restore makes a new member begin with a machine from elsewhere in place of the empty state. All founders have to

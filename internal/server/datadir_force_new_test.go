@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -168,4 +169,40 @@ func TestFailedForceIsCanceled(t *testing.T) {
 			a.servesAll()
 		})
 	}
+}
+
+// A removal that is only in the log leaves two voters. So the flag has something to do.
+func TestForceAfterUncommittedRemoval(t *testing.T) {
+	t.Parallel()
+	simulate(t, func(t *testing.T) {
+		s := newSite(t, "serve", 2)
+		a, b := s.machines[0], s.machines[1]
+		s.serve(a, b)
+		a.lead()
+		a.write()
+		s.down(b)
+		conn := dialEtcd(t, a.client)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		if _, err := pb.NewClusterClient(conn).MemberRemove(ctx, &pb.MemberRemoveRequest{ID: begun(t, b.folder()).MemberID}); err == nil {
+			t.Fatal("one of two voters has committed a removal")
+		}
+		must(t, conn.Close())
+		s.down(a)
+		if m, err := stateIn(a.folder()); err != nil || len(m.View().Members().Members) != 1 {
+			t.Fatalf("the log lacks the removal: %v", err)
+		}
+		a.force()
+		a.servesAll()
+		forced := begun(t, a.folder())
+		s.down(a)
+		a.up() // The flag counts again after a start without it.
+		a.servesAll()
+		s.down(a)
+		a.force()
+		a.servesAll()
+		if now := begun(t, a.folder()); now.ClusterID != forced.ClusterID {
+			t.Errorf("the only member has become another cluster: %x, then %x", forced.ClusterID, now.ClusterID)
+		}
+	})
 }

@@ -37,17 +37,24 @@ func (m *startingMember) forceNew() error {
 		m.Log.Warn("--force-new-cluster is ignored, because an earlier start has applied it: remove it from the settings. It counts again after a start without it")
 		return nil
 	}
-	machine, err := m.replayed()
+	disk, err := readDisk(m.Directory, m.Identity)
 	if err != nil {
 		return err
 	}
+	voters, err := disk.ReplayVoters()
+	if err := errors.Join(err, disk.Log.Close()); err != nil {
+		return err
+	}
+	machine := disk.Machine
 	last, _ := machine.View().Index()
 	if err := m.Directory.RefuseShorterLog(&m.Identity, last); err != nil {
 		return err
 	}
 	members := machine.View().Members()
 	self, known := members.ByID(m.Identity.MemberID)
-	if known && len(members.Members) == 1 && self.Role == command.Voter && RefuseStale(m.Directory) == nil {
+	isAlone := known && len(members.Members) == 1 && self.Role == command.Voter
+	// The removal of another voter may need that voter to be committed.
+	if isAlone && len(voters) <= 1 && RefuseStale(m.Directory) == nil {
 		m.Log.Info("--force-new-cluster has nothing to do, because this member is the only one")
 		return nil
 	}
