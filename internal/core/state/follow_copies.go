@@ -144,7 +144,9 @@ func (b Browser) CopiedAt(node bool) uint64 { return b.view.latest().copiesOf(no
 func (b Browser) IsIncomplete(node bool) bool { return b.view.isIncomplete(node) }
 
 // IsAnyIncomplete reports whether IsIncomplete holds for the znodes or the keys.
-func (b Browser) IsAnyIncomplete() bool { return b.IsIncomplete(true) || b.IsIncomplete(false) }
+func (b Browser) IsAnyIncomplete() bool { return b.view.isAnyIncomplete() }
+
+func (v *View) isAnyIncomplete() bool { return v.isIncomplete(true) || v.isIncomplete(false) }
 
 func (v *View) isIncomplete(node bool) bool {
 	if node {
@@ -155,7 +157,7 @@ func (v *View) isIncomplete(node bool) bool {
 
 // readsIncomplete reports whether the read of a client would see a part of a copy.
 func (v *View) readsIncomplete(c *command.Caller, read command.Command) bool {
-	if !v.isIncomplete(true) && !v.isIncomplete(false) || c.Protocol == command.Internal {
+	if !v.isAnyIncomplete() || c.Protocol == command.Internal {
 		return false
 	}
 	keys, znodes := v.m.spacesOf(read)
