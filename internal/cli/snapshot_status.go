@@ -101,7 +101,7 @@ func (s *backupStatus) readContent(ctx context.Context, from *client.Client) (er
 
 // incompleteError says how a backup with a partial copy ranks. It may have the newest of the cluster's own data.
 func (s *backupStatus) incompleteError() error {
-	return fmt.Errorf("the backup is not damaged, but its copy of the followed server is incomplete. It has the cluster's own data. "+
+	return fmt.Errorf("the backup can be restored, but its copy of the followed server is incomplete. It has the cluster's own data. "+
 		"Last Raft entry: term %d, index %d", s.Term, s.Index)
 }
 

@@ -56,7 +56,7 @@ func (a followerAdmin) describeEtcd() *api.FollowingEtcd {
 		out.Phase, out.Servers, out.Revision = phaseNames[now.Phase], now.Servers, now.Revision
 		out.ReadOnly = now.IsCopy() && flags.ReadOnly
 		if now.Phase == command.Following && record.UsersDiffer {
-			out.Problem = cmp.Or(out.Problem, "its users or roles have changed, and requests wait until okapi has copied them")
+			out.Problem = cmp.Or(out.Problem, "the etcd's users or roles have changed, and requests wait until okapi has copied them")
 		}
 		if len(flags.Servers) > 0 && !now.IsCopy() && len(now.Servers) == 0 {
 			if out.NotEmpty = v.Level() >= command.LevelFollowing && !a.m.etcdRecords.MayFollowEtcd(v); !out.NotEmpty {

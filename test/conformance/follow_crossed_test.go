@@ -168,7 +168,8 @@ func TestFollowBackupBeforeCopy(t *testing.T) {
 			t.Errorf("okapi backup verify %s: %v", flag, answer)
 		}
 	}
-	if answer := tools.RunOkapi(t, "snapshot", "status", backup); !strings.Contains(answer.Messages, "for the znodes, but not for the keys") {
+	if answer := tools.RunOkapi(t, "snapshot", "status", backup); !answer.Failed() || strings.Contains(answer.Messages, "--at") ||
+		!strings.Contains(answer.Messages, "the znodes, but not the keys") || !strings.Contains(answer.Messages, "Last Raft entry: term") {
 		t.Errorf("okapi snapshot status: %v", answer)
 	}
 	early := t.TempDir()

@@ -21,7 +21,7 @@ func checkFollowing(r *Report) (found []Finding) {
 		}
 		if now.NotEmpty || now.Etcd != nil && now.Etcd.NotEmpty {
 			found = append(found, newFinding(api.Warning, "", "A member is set to follow a source, but this cluster has data of its own. Writes stay in okapi.",
-				"Remove the flag, or follow with a new data directory."))
+				"Remove the flag, or follow with a new data directory. Keep the old directory."))
 		}
 		if now.LeftEnsemble {
 			found = append(found, newFinding(api.Warning, "", "The ZooKeeper server that okapi follows has left an ensemble, which may have later writes.",

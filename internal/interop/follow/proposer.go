@@ -112,8 +112,10 @@ const (
 // These errors say why a cluster can never copy an etcd.
 var (
 	ErrKeysInTree = errors.New("the etcd has keys below the prefix of okapi's znodes, now or in its history: " +
-		"start okapi with a new data directory and another --tree-prefix; or, if they are deleted, write another key there and run etcdctl compaction at its revision")
-	ErrOwnRevisions = errors.New("the revision of this cluster is already above that of the etcd: follow it with a new data directory, and remove the flag here")
+		"if they are deleted, write another key there and run etcdctl compaction at its revision. " +
+		"Otherwise start okapi with a new data directory and another --tree-prefix. " + AdviceKeepDirectory)
+	ErrOwnRevisions = errors.New("the revision of this cluster is already above that of the etcd: remove the flag here, " +
+		"and follow it with a new data directory. " + AdviceKeepDirectory)
 )
 
 // ExpectOK returns an error if a command was refused. Only then does the copy lack something.

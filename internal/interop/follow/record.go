@@ -375,6 +375,9 @@ func (r *Record) encode() string {
 const AdviceRejected = "okapi may have the only copy of later writes, so keep its data directory. When the right data are back, run okapi follow resume. " +
 	"To follow it as it is now, start another okapi with a new data directory"
 
+// AdviceKeepDirectory follows the advice to copy a source into a new data directory.
+const AdviceKeepDirectory = "Keep the old directory: it may have data that the source lacks"
+
 // AdviceDiverged ends a verdict about a replaced source.
 const AdviceDiverged = "Only it has these writes: copy what you need to okapi. Then stop it, and run okapi follow resume, which gives up the rest"
 

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/config"
+	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/disk/wal"
@@ -265,12 +266,15 @@ func WarnIncomplete(m *state.Machine) []string {
 	b, awaited := state.Browse(m.View(), nil), follow.AwaitedInBackup(m.View())
 	what := "keys and znodes"
 	if !b.IsIncomplete(true) && !awaited.Znodes {
-		what = "keys, but not for the znodes, which are complete"
+		what = "keys, but not the znodes, which are complete"
 	} else if !b.IsIncomplete(false) && !awaited.Keys {
-		what = "znodes, but not for the keys, which are complete"
+		what = "znodes, but not the keys, which are complete"
 	}
-	return []string{"warning: the data are incomplete, because the cluster had not finished copying the ZooKeeper or etcd that it follows. " +
-		"Choose an earlier moment with --at for the " + what + ". For a data directory, use okapi export --from DIR --at TIME"}
+	warning := "warning: the data are incomplete, because the cluster had not finished copying the ZooKeeper or etcd that it follows. This affects the " + what
+	if m.View().Following().Phase == command.Copying || m.View().FollowedEtcd().Phase == command.Copying {
+		warning += ". If an earlier copy was complete, read it with okapi export --from BACKUP --at TIME, or restore automatic backups with --at"
+	}
+	return []string{warning}
 }
 
 // RefusePartialCopy returns an error while a source is being copied. A restore of such a backup would delete the rest.

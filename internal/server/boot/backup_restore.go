@@ -12,6 +12,7 @@ import (
 	"github.com/okapi-kv/okapi/internal/config"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/interop/etcdfile"
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 	"github.com/okapi-kv/okapi/internal/replica/apply"
 	"github.com/okapi-kv/okapi/internal/replica/backup"
 	"github.com/okapi-kv/okapi/internal/replica/cluster"
@@ -183,5 +184,5 @@ func warnFollowed(v state.View) []string {
 		return nil
 	}
 	return []string{"warning: the new cluster does not follow the ZooKeeper or etcd that these data were copied from, so a lock can have two holders: " +
-		"stop that source before clients connect, or follow it with a new data directory instead"}
+		"stop that source before clients connect, or follow it with a new data directory instead. " + follow.AdviceKeepDirectory}
 }

@@ -17,6 +17,8 @@ var (
 	dangerous = regexp.MustCompile("(?i)(?:empty `?--data-dir|empty data director|rm -rf|\\b(?:delete|remove|empty) (?:(?:it|them|the|this|its|their|all) )(?:former |old )?(?:data|volumes?|folder|directory|copy|file)\\b|delete (?:it|them)\\b|restart this member to bootstrap)")
 	// dangerousWords has a word of each alternative of dangerous.
 	dangerousWords = []string{"empty ", "rm -rf", "delete ", "remove ", "restart "}
+	// keeps matches the advice to keep data, and not the word ZooKeeper.
+	keeps = regexp.MustCompile(`\b[Kk]eep (?:the|its|this)\b|\bAdviceKeepDirectory\b`)
 	// lineJoin removes the places where a string constant continues, as gofmt writes them.
 	lineJoin = strings.NewReplacer(`" + "`, "", `"+ "`, "", `"+"`, "", "` + \"", "", "`+ \"", "", "`+\"", "", "\" + `", "", "\"+ `", "", "\"+`", "")
 )
@@ -64,6 +66,19 @@ func dangerousAdvice(text string) (found []string) {
 	return found
 }
 
+// forgetsOldDirectory reports whether a text advises a new data directory, and no nearby words say to keep the old one.
+func forgetsOldDirectory(text string) bool {
+	const near = 250
+	parts := strings.Split(text, "with a new data directory")
+	for i := 1; i < len(parts); i++ {
+		around := parts[i-1][max(0, len(parts[i-1])-near):] + parts[i][:min(near, len(parts[i]))]
+		if !keeps.MatchString(around) {
+			return true
+		}
+	}
+	return false
+}
+
 // TestAdviceKeepsData checks all texts of okapi and its documentation that operators read.
 func TestAdviceKeepsData(t *testing.T) {
 	root, used := os.DirFS("../../.."), map[string]bool{}
@@ -86,6 +101,9 @@ func TestAdviceKeepsData(t *testing.T) {
 			text = inOneLine(text)
 			for part := range allowed { // The order does not matter.
 				used[part] = used[part] || strings.Contains(text, part)
+			}
+			if forgetsOldDirectory(text) {
+				t.Errorf("%s advises a new data directory: say to keep the old one", name)
 			}
 			for _, one := range dangerousAdvice(text) {
 				t.Errorf("%s: %q: the data may be the last copy: say how to keep them (a new --data-dir), or give the reason in advice_test.go", name, one)

@@ -141,7 +141,7 @@ func (u *etcdUndo) checkRevoked() error {
 	var list []string
 	for _, there := range u.etcdUsers {
 		if replacesRoot(here, there) {
-			return errRootReplaced
+			return rootError("on either side")
 		}
 		if there.Enabled {
 			list = append(list, revoked(there, here, &r)...)

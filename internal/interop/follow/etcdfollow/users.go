@@ -225,7 +225,7 @@ func (f *Follower) setUsers(ctx context.Context, there *state.Auth) error {
 	} else {
 		here := usersOf(f.o.Member)
 		if replacesRoot(here, there) {
-			return errRootReplaced
+			return rootError("at the etcd")
 		}
 		_, _ = rand.Read(there.TokenKey[:]) // never fails
 		f.warnOwnUsers(there)

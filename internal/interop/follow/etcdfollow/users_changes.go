@@ -11,8 +11,11 @@ import (
 // rootName is the name of a user and of a role.
 const rootName = "root"
 
-var errRootReplaced = errors.New("the user root has --no-password on one side only, so okapi cannot copy the etcd's users: " +
-	"create it alike on both sides, which needs etcdctl auth disable, so close that side to clients first")
+// rootError is the refusal for replacesRoot. where says at which side users can be changed now.
+func rootError(where string) error {
+	return errors.New("the user root has --no-password on one side only, so okapi cannot copy the etcd's users. Make both alike: " +
+		"close that side to clients, run etcdctl auth disable, and create root again. Do this " + where)
+}
 
 // replacesRoot reports whether userChanges would delete the user root with authentication on, which is refused.
 func replacesRoot(here, there *state.Auth) bool {

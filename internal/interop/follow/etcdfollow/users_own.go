@@ -17,6 +17,9 @@ func (f *Follower) replacesUsers(there *state.Auth) bool {
 	return there.Revision > follow.UsersRevisionFirst && (there.Enabled || !keepsLogins)
 }
 
+// adviceStopFollowing lets a cluster that waits for its first copy take changes of users.
+const adviceStopFollowing = "restart okapi without the --follow-etcd flags, or with okapi serve instead of okapi follow etcd"
+
 // checkFirstUsers returns an error if a first copy of these users would fail, or delete okapi's own.
 func (f *Follower) checkFirstUsers(there *state.Auth) error {
 	here := usersOf(f.o.Member)
@@ -24,9 +27,9 @@ func (f *Follower) checkFirstUsers(there *state.Auth) error {
 	case !f.replacesUsers(there):
 	case len(lost) > 0: // first, because the advice about root would let the copy begin
 		return fmt.Errorf("okapi would lose users or roles that the etcd lacks: %s. Create them at the etcd, with their passwords and permissions. "+
-			"To see or change them here, restart okapi without the --follow-etcd flags", joinSome(lost))
+			"To see or change them here, %s", joinSome(lost), adviceStopFollowing)
 	case replacesRoot(here, there):
-		return errRootReplaced
+		return rootError("at the etcd. To do it here, first " + adviceStopFollowing)
 	}
 	return nil
 }

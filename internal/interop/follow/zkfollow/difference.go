@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/okapi-kv/okapi/internal/interop/follow"
 )
 
 // difference is the result of a comparison. Healthy servers can differ in two ways, so these are no mismatch:
@@ -21,7 +23,7 @@ var (
 	errCopyLacks = fmt.Errorf("the ZooKeeper has the same znodes, but other sessions or higher sequence counters: %w", errNeedsSnapshot)
 	// errBothLack is a comparison without a result. A new copy would take the lower counters for a restore.
 	errBothLack = errors.New("the ZooKeeper has the same znodes, but some lower sequence counters, and other sessions or higher counters too: " +
-		"if this stays, follow with a new data directory")
+		"if this stays, follow with a new data directory. " + follow.AdviceKeepDirectory)
 )
 
 // judge returns the text of a mismatch, or why the copy is not verified yet. If both are empty, it is verified.
