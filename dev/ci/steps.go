@@ -115,7 +115,7 @@ var followingPaths = []string{"internal/interop/follow/", "internal/interop/lear
 // processSteps run okapi as processes, with real clients and beside the real etcd and ZooKeeper.
 var processSteps = []step{
 	process("./conformance", step{
-		name: "following", seconds: 3400, needs: withClients, tests: followingTests, paths: followingPaths,
+		name: "following", seconds: 2600, needs: withClients, tests: followingTests, paths: followingPaths,
 	}),
 	process("./conformance", step{
 		name:     "conformance",
@@ -127,7 +127,7 @@ var processSteps = []step{
 		paths:    []string{"test/conformance/", "test/scenarios/", "test/java/"},
 	}),
 	process("./upgrade", step{
-		name: "upgrade", seconds: 1800, needs: withEtcd, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
+		name: "upgrade", seconds: 900, needs: withEtcd, flags: []string{"-releases.all"}, paths: []string{"test/upgrade/"},
 	}),
 	process("./backups", step{
 		name: "backups", seconds: 1100, needs: []need{programs, etcd, zooKeeper, s3},
@@ -163,7 +163,7 @@ var processSteps = []step{
 	}),
 	process("./conformance", step{
 		name:          "commands",
-		seconds:       170,
+		seconds:       470,
 		seedsJoinGate: true,
 		needs:         withClients,
 		tests:         commandTests,
