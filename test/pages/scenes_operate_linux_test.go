@@ -42,7 +42,7 @@ var operateScenes = sceneTable{
 		"rollback": `allHave mixed; store new; allHave new; onEach stop
 			packaged "$released"; eventually 'hasLevel 8'; on 3; again install; caughtUp; store trial; allHave trial`,
 		"restore": `cmp /usr/bin/okapi "$released"; allHave trial; onEach 'stop; mv /var/lib/okapi /var/lib/kept; install okapi /usr/bin/okapi'`,
-		afterPage: `for n in 2 3; do on $n; cp ../1/before-upgrade.backup .; again restore "/--name/{s/n1/n$n/; s/10.0.0.1/10.0.0.$n/}"; done
+		afterPage: `for n in 2 3; do on $n; cp ../1/before-upgrade.backup .; again restore; done
 			onEach 'systemctl start --no-block okapi'; onEach await; allHave old`,
 	},
 }
