@@ -300,6 +300,7 @@ func TestFollowEtcdRefusesRootWithoutPassword(t *testing.T) {
 	o.restartWith("--follow-etcd", etcd.Client, "--follow-etcd-user", "admin:pw")
 	o.await(`the etcd lacks: role "ops"`, "follow status")
 	runEtcdctl(t, etcd, "--user admin:pw role add ops")
+	o.await("--no-password on one side only", "follow status")
 	o.await("Do this at the etcd. To do it here, first restart okapi", "follow status")
 	o.Terminate()
 	if answer := tools.RunOkapi(t, "snapshot", "status", o.Members[0].DataDir); !answer.Failed() || !strings.Contains(answer.Messages, "Last Raft entry: term") {

@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"github.com/okapi-kv/okapi/internal/config"
-	"github.com/okapi-kv/okapi/internal/core/command"
 	"github.com/okapi-kv/okapi/internal/core/state"
 	"github.com/okapi-kv/okapi/internal/disk/snapshot"
 	"github.com/okapi-kv/okapi/internal/disk/wal"
@@ -271,7 +270,7 @@ func WarnIncomplete(m *state.Machine) []string {
 		what = "znodes, but not the keys, which are complete"
 	}
 	warning := "warning: the data are incomplete, because the cluster had not finished copying the ZooKeeper or etcd that it follows. This affects the " + what
-	if m.View().Following().Phase == command.Copying || m.View().FollowedEtcd().Phase == command.Copying {
+	if b.IsAnyIncomplete() { // A copy has begun: a machine's own view awaits none.
 		warning += ". If an earlier copy was complete, read it with okapi export --from BACKUP --at TIME, or restore automatic backups with --at"
 	}
 	return []string{warning}
